@@ -65,7 +65,7 @@ impl Context {
         }
     }
 
-    /// Refuses later writes. Returns whether it was closed already.
+    /// Rejects later writes. Returns whether the store was already closed.
     pub(crate) fn close(&self) -> bool {
         self.is_closed.swap(true, Ordering::AcqRel)
     }

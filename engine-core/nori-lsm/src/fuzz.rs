@@ -27,7 +27,8 @@ pub const BODIES: &[Body] = &[
 /// Every value that was ever written, by key.
 type Written = BTreeMap<Bytes, BTreeSet<Bytes>>;
 
-/// A damaged store: every value that it returns was once written to that key, and it keeps working.
+/// Checks that a corrupt store keeps working, and returns only values that were once written to the
+/// key.
 fn store(bytes: &[u8]) {
     let tape = &mut Tape::new(bytes);
     let geometry = Geometry {

@@ -38,7 +38,7 @@ impl<'a> Reader<'a> {
         Some(byte)
     }
 
-    /// Refuses more than ten bytes, more than 64 bits and padding with zero groups.
+    /// Rejects more than ten bytes, more than 64 bits and padding with zero groups.
     pub(crate) fn varint(&mut self) -> Option<u64> {
         let (value, next) = read_canonical(self.bytes, self.at)?;
         self.at = next;

@@ -96,7 +96,7 @@ impl Writer {
             .change_rules(|rules| rules.set_options(id, options));
     }
 
-    /// Refuses further writes to a keyspace.
+    /// Rejects further writes to a keyspace.
     pub(crate) fn close_keyspace(&self, id: u16) {
         // Under this lock, so that no batch numbered after the keyspace's range tombstone writes to
         // it.

@@ -1,4 +1,4 @@
-//! Damage that a verification or a scrub has found.
+//! Corruption that a verification or a scrub has found.
 
 use alloc::string::{String, ToString};
 use core::fmt;

@@ -280,7 +280,7 @@ impl Compaction {
                 let is_split = matches!(self.plan.action, Action::Purge(Reason::Split(_)));
                 match scheduler.room_for_compaction() {
                     // A merge may drop all that it reads. A split only adds tables, and a small one
-                    // would finish in this step, in the room that deletes need for their log.
+                    // would finish in this step, using the space that deletes need for their log.
                     Err(_) if rewrite.out.is_empty() && !is_split => Ok(0),
                     room => room,
                 }
@@ -392,5 +392,5 @@ pub(crate) fn filter_bits(levels: &Levels, bytes: u64, options: &Options) -> u32
 
 const EXTRA_FILTER_BITS_MAX: u32 = 8;
 
-/// How much a step reads on a disk without room.
+/// How much a step reads on a full disk.
 const STEP_BYTES_MIN: u64 = 4 << 10;

@@ -1,7 +1,8 @@
-//! Damaged tables that the caller has set aside, until it has their keys from elsewhere.
+//! Corrupt tables that the caller has quarantined until it can restore their keys from another
+//! copy.
 //!
 //! **Invariant: no job reads a table that is set aside, and only the caller gives its entries up.**
-//! The table stays live, so a read that needs a damaged block fails, and never sees older versions.
+//! The table stays live, so a read that needs a corrupt block fails, and never sees older versions.
 
 use alloc::vec::Vec;
 

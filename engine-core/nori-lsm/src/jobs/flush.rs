@@ -1,5 +1,5 @@
 //! Flushes a memtable to a run of level 0. On a full disk several may become one run, so that a
-//! delete in a newer one saves the room of a value in an older one.
+//! delete in a newer one saves the space of a value in an older one.
 //!
 //! **Invariant: memtables are flushed in the order in which they were filled**, so the tables
 //! always hold a prefix of the writes.

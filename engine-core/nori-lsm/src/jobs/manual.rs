@@ -35,7 +35,7 @@ pub(crate) struct ManualCompaction {
     at: SeqNo,
     /// The id of the first compaction after the request.
     first_id: u64,
-    /// The lowest figure so far. It is remembered because an ingestion may bring an old seqno back
+    /// The lowest value so far. It is remembered because an ingestion may bring an old seqno back
     /// to level 0 after the picker has forgotten the request.
     remaining_bytes: AtomicU64,
 }

@@ -107,7 +107,7 @@ impl Picker {
             (core::cmp::Reverse((due.score, due.gain)), due.level)
         });
         if is_short && !due.is_empty() {
-            // The most urgent one may not fit, while another would make room for it.
+            // The most urgent one may not fit, while another would free enough space for it.
             self.turn = (self.turn + 1) % due.len();
             due.rotate_left(self.turn);
         }
@@ -117,7 +117,7 @@ impl Picker {
             if blocked.iter().any(|wide| wide.includes(&candidate)) {
                 continue;
             }
-            // The reserve has room for a purge, but perhaps not for a merge.
+            // The reserve has enough space for a purge, but perhaps not for a merge.
             if candidate.rewrites
                 && self.works_in_pieces()
                 && let Some((level, table)) = self.most_due_values(levels)
@@ -205,8 +205,8 @@ impl Picker {
         self.room.is_some()
     }
 
-    /// Whether space is short, but not used up. Until their last piece, small jobs take more room than
-    /// they free, and the rest belongs to the log.
+    /// Whether space is short, but not used up. Until their last piece, small jobs use more space
+    /// than they free, and the rest belongs to the log.
     const fn works_in_pieces(&self) -> bool {
         matches!(self.room, Some(1..))
     }
@@ -328,7 +328,7 @@ impl Picker {
         self.idle_at = None;
     }
 
-    /// Returns the plan for `candidate`. If another compaction or a damaged table is in the way,
+    /// Returns the plan for `candidate`. If another compaction or a corrupt table is in the way,
     /// returns the range that the candidate needs as the error.
     fn plan(
         &self,

@@ -54,7 +54,7 @@ impl Scheduler {
     pub(crate) fn pressure_of(&self, view: &View) -> Pressure {
         let options = &self.context.options;
         let waiting = count(view.waiting.len());
-        // No delay helps a compaction that waits for a damaged table.
+        // No delay helps a compaction that waits for a corrupt table.
         let is_blocked = self.has_blocking_table(&view.levels);
         let runs = if is_blocked {
             0
@@ -116,7 +116,7 @@ impl Scheduler {
         if self.keep_reserve(batch, Mode::Wait)? == Admitted::FromReserve {
             return Ok(());
         }
-        // Deletes are the way out of a full disk. They do not wait for compactions that lack room.
+        // Deletes are the way out of a full disk. They do not wait for compactions that lack space.
         if batch.only_deletes() && self.waits_only_for_compactions() && self.is_short() {
             return Ok(());
         }

@@ -66,7 +66,7 @@ pub(crate) struct Queue {
     collecting: bool,
     syncing: bool,
     scrubbing: bool,
-    /// The kind of the last job, if it failed. It lets other jobs go first, which may make room.
+    /// The kind of the last job, if it failed. It lets other jobs go first, which may free space.
     failed: Option<JobKind>,
     /// A job ran out of space, or a write has reached the reserve. Space is short until this time.
     short_until: Mono,
@@ -308,7 +308,7 @@ impl Queue {
             let may_compact = scheduler.may_compact(urgent);
             may_compact.then(|| jobs.compact(scheduler, &view, is_short))?
         };
-        // On a full disk purges go first: a flush would take the room that they need.
+        // On a full disk purges go first: a flush would use the space that they need.
         let make_room = |jobs: &mut Self| {
             let has_failed = jobs.was_purge && jobs.failed == Some(JobKind::Compaction);
             (is_short && !has_failed).then(|| jobs.reclaim(scheduler, &view, Haste::NoSpace))?
@@ -510,7 +510,7 @@ impl Scheduler {
             return Reserved::Nothing;
         }
         if !urgent && jobs.failures > 0 && self.context.clock.now() < jobs.retry_at {
-            // Writers need the room that the failed job has taken.
+            // Writers need the space that the failed job has used.
             let frees_room = jobs.picker.has_little_room() && jobs.failed != Some(JobKind::Collect);
             return match frees_room.then(|| jobs.collect(self)).flatten() {
                 Some((kind, work)) => Reserved::Work(jobs.start(kind, work)),

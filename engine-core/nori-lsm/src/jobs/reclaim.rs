@@ -219,7 +219,7 @@ impl Reclaimer {
         let is_quiet = self.written_at + GRACE.get() <= now;
         let mut purges = Vec::new();
         let mut needs_flush = false;
-        // A host with its own log has its own reserve, and decides when to flush for room.
+        // A host with its own log has its own reserve, and decides when to flush to free space.
         let flushes_at_once = haste == Haste::NoSpace && scheduler.writer.log().is_some();
         for (unit, [it, flushed]) in estimates.into_iter().filter(|(_, [_, it])| it.is_due()) {
             // The wait is for the deletes, not for the table, which a compaction may just have written.
@@ -245,7 +245,7 @@ impl Reclaimer {
                 purges.push((u64::MAX, unit.purge(Reason::Small)));
             }
         }
-        // The purge that writes least goes first, and makes room for the next.
+        // The purge that writes least goes first, and frees space for the next.
         sort_by_key(&mut purges, |(written, _)| Reverse(*written));
         self.purges = purges.into_iter().map(|(_, purge)| purge).collect();
         let is_worth_flushing =

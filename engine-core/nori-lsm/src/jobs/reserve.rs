@@ -1,9 +1,9 @@
 //! The free space that a store keeps, so that deletes can always give space back.
 //!
-//! **Invariant: after a write that stores data, the volume still has room to flush all memtables, to
-//! log and flush deletes, and to purge any one table.** Otherwise deletes would wait behind a flush
-//! that no longer fits. A write that lacks this room first makes some: it trims the log, flushes and
-//! purges. If that is not enough, it is refused. Deletes are never refused here.
+//! **Invariant: after a write that stores data, the volume still has enough free space to flush all
+//! memtables, to log and flush deletes, and to purge any one table.** Otherwise deletes would wait
+//! behind a flush that no longer fits. A write that lacks this space first frees some: it trims the
+//! log, flushes and purges. If that is not enough, it is rejected. Deletes are never rejected here.
 //!
 //! The reserve is no file, so it costs no writes. It needs a block store that knows its free space. A
 //! host with a log of its own keeps its own reserve.
@@ -37,21 +37,21 @@ pub(crate) struct Reserve {
 struct TableShare {
     /// An upper bound on the output of one purge, and of the new manifest that it may begin.
     purge_bytes: u64,
-    /// Room for the tombstones that make a purge due.
+    /// Space for the tombstones that make a purge due.
     tombstone_bytes: u64,
     /// What the log takes to delete every key.
     logged_bytes: u64,
 }
 
-/// Decides when a writer tries to make room, so that most refusals are quick.
+/// Decides when a writer tries to free space, so that most rejections are quick.
 #[derive(Debug, Default)]
 struct Shortage {
-    /// Attempts in a row that made too little room.
+    /// Consecutive attempts that freed too little space.
     failures: u32,
     retry_at: Mono,
     /// The keys that were deleted in this shortage.
     deletes: u64,
-    /// Their number when a write that stores data last tried to make room.
+    /// Their number when a write that stores data last tried to free space.
     deletes_tried: u64,
     /// The cost of the deletes since the last attempt.
     spent: u64,
@@ -70,7 +70,7 @@ pub(crate) enum Mode {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Admitted {
     WithRoom,
-    /// It only deletes. It must not wait for jobs, which may lack the room that it would free.
+    /// It only deletes. It must not wait for jobs, which may lack the space that it would free.
     FromReserve,
 }
 
@@ -86,8 +86,8 @@ impl Reserve {
     }
 }
 
-/// The largest table that suits the volume of a store with the tables `live`. A job needs room for a
-/// few tables, so large ones would keep a small volume half empty.
+/// The largest table that suits the volume of a store with the tables `live`. A job needs space for
+/// a few tables, so large ones would keep a small volume half empty.
 pub(crate) fn table_bytes_max(store: &dyn BlockStore, live: &LiveSet) -> u64 {
     let Some(available) = store.available_bytes() else {
         return u64::MAX;
@@ -99,10 +99,10 @@ pub(crate) fn table_bytes_max(store: &dyn BlockStore, live: &LiveSet) -> u64 {
 }
 
 impl Scheduler {
-    /// Checks that `batch` leaves the reserve free, and makes room if it does not.
+    /// Checks that `batch` leaves the reserve free, and frees space if it does not.
     ///
     /// # Errors
-    /// `Reserve`. With [`Mode::NoWait`], `Stalled` while jobs may still make room. The error of a
+    /// `Reserve`. With [`Mode::NoWait`], `Stalled` while jobs may still free space. The error of a
     /// job that this call stepped, unless it lacked space.
     #[inline]
     pub(crate) fn keep_reserve(&self, batch: &Batch, mode: Mode) -> Result<Admitted, Error> {
@@ -164,7 +164,8 @@ impl Scheduler {
     /// # Errors
     /// `Reserve`, if a batch of this `cost` does not fit beside the reserve.
     fn measure(&self, cost: u64) -> Result<(), Error> {
-        // Others write to the volume too, so even with much room it is measured now and then.
+        // Others write to the volume too, so measure its free space periodically even if there is
+        // plenty.
         let mut allowance = self.context.options.memtable_bytes / 16;
         if let Some(available) = self.tree.store.available_bytes() {
             let needed = self.reserve_bytes() + COPIES * cost;
@@ -196,7 +197,7 @@ impl Scheduler {
         upcoming.max(segment_bytes.min(SMALL_SEGMENT_BYTES).min(most))
     }
 
-    /// Room for edits of the manifest. A smaller memtable is also not worth a table of its own.
+    /// Space for manifest edits. A smaller memtable is also not worth a table of its own.
     fn margin_bytes(&self) -> u64 {
         let memtable_bytes = self.context.options.memtable_bytes.min(MARGIN_BYTES_MAX);
         memtable_bytes.max(MARGIN_PADDINGS * self.reserve.padding_bytes)
@@ -230,8 +231,8 @@ impl Scheduler {
     }
 
     /// Counts the deletes of `batch`. An attempt is due after a pause, or if files wait to be deleted.
-    /// Before that, deletes need one when they have used their room. Other writes need one when the
-    /// number of deletes has doubled.
+    /// Before that, deletes need one when they have used their space. Other writes need one when
+    /// the number of deletes has doubled.
     fn is_attempt_due(&self, batch: &Batch, only_deletes: bool) -> bool {
         let room = (self.table_share().tombstone_bytes / 8).max(self.margin_bytes() / 2);
         let available = self.tree.store.available_bytes().unwrap_or(0);
@@ -253,7 +254,7 @@ impl Scheduler {
         let retry_at = shortage.retry_at;
         drop(shortage);
         if has_news {
-            // A job that lacked room may fit now.
+            // A job that lacked space may fit now.
             self.end_pause();
         }
         has_news || !self.tree.garbage.is_empty() || retry_at <= self.context.clock.now()
@@ -284,7 +285,7 @@ impl Scheduler {
     }
 
     /// As [`work_until`](Self::work_until), but after a job has lacked space, another kind of job
-    /// gets its turn and may make room.
+    /// gets its turn and may free space.
     pub(super) fn work_on_full_disk(&self, done: impl Fn(&View) -> bool) -> Result<(), Error> {
         let mut worked = self.work_until(&done);
         for _ in 1..FAILED_JOBS_MAX {
@@ -298,13 +299,13 @@ impl Scheduler {
         worked
     }
 
-    /// Frees the room that a failed job has taken. After an error, the next job tries again.
+    /// Frees the space that a failed job has used. After an error, the next job tries again.
     pub(super) fn delete_failed_output(&self) {
         let _ = self.work_until(|_| self.tree.garbage.is_empty());
     }
 
     /// The bytes that a compaction may still write, if the store keeps a reserve. Unlike a purge, it
-    /// has no bound on its output, and would take the room in which deletes are logged.
+    /// has no bound on its output, and would use the space in which deletes are logged.
     ///
     /// # Errors
     /// `Reserve`, if there are none.
@@ -346,7 +347,7 @@ impl TableShare {
     }
 }
 
-/// A batch takes room in a table, and in a segment of the log that may be twice as long.
+/// A batch takes space in a table, and in a segment of the log that may be twice as long.
 const COPIES: u64 = 3;
 /// What an entry takes in a table besides its key and its value.
 const ENTRY_BYTES: u64 = 12;

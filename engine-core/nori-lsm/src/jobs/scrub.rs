@@ -1,8 +1,8 @@
-//! Scrubbing: repeatedly reads the live tables and value files in the background, to find damage
-//! before a reader does.
+//! Scrubbing: repeatedly reads the live tables and value files in the background, to find
+//! corruption before a reader does.
 //!
 //! **Invariant: a scrub yields to every other job and keeps to its rate.** It reads a piece, then
-//! pauses for as long as the piece takes at this rate. It records the damage that it finds, and
+//! pauses for as long as the piece takes at this rate. It records the corruption that it finds, and
 //! changes nothing.
 //!
 //! A pass reads the files in the order of their numbers, up to the newest one at its start. So it ends however
@@ -154,7 +154,7 @@ impl Scheduler {
     /// Reads a piece.
     ///
     /// # Errors
-    /// When the host fails; damage is not an error.
+    /// An I/O error. Corruption is not an error.
     pub(super) fn scrub_piece(&self) -> Result<(), Error> {
         let mut state = self.scrub.state.lock();
         let pause = Duration::from_secs(1).saturating_mul(PIECE_BYTES.get())

@@ -74,7 +74,7 @@ impl Batch {
         Self::with_capacity(0)
     }
 
-    /// An empty batch with room for `bytes` of keys and values.
+    /// An empty batch with capacity for `bytes` of keys and values.
     pub(crate) fn with_capacity(bytes: usize) -> Self {
         let mut encoded = Vec::with_capacity(HEAD_BYTES + bytes + 16);
         encoded.resize(HEAD_BYTES, 0);
@@ -108,7 +108,7 @@ impl Batch {
         self.refused.as_ref()
     }
 
-    /// Ties the batch to `store`. A batch that is tied to another store is refused from now on.
+    /// Ties the batch to `store`. A batch that is tied to another store is rejected from now on.
     #[inline]
     pub(crate) fn bind(&mut self, store: StoreId) {
         if let Err(error) = self.store.get_or_insert(store).check(store) {
@@ -175,7 +175,7 @@ impl Batch {
     /// Removes everything in a keyspace.
     pub(crate) fn delete_keyspace(&mut self, keyspace: u16) {
         self.add_range_tombstone(keyspace, (..).bounds());
-        // The keyspace is closing already: `check_keyspaces` must not refuse this batch.
+        // The keyspace is closing already: `check_keyspaces` must not reject this batch.
         self.keyspaces.clear();
     }
 
@@ -233,7 +233,7 @@ impl Batch {
         self.refused.get_or_insert(error);
     }
 
-    /// Refuses a batch that crossed a limit.
+    /// Rejects a batch that exceeds a limit.
     pub(crate) fn check(&self, bytes_max: u32) -> Result<(), Error> {
         if let Some(error) = &self.refused {
             return Err(error.clone());
@@ -247,7 +247,7 @@ impl Batch {
         Ok(())
     }
 
-    /// Refuses a batch that writes to a keyspace that is gone.
+    /// Rejects a batch that writes to a dropped keyspace.
     pub(crate) fn check_keyspaces(&self, rules: impl FnOnce() -> Arc<Rules>) -> Result<(), Error> {
         if self.keyspaces.is_empty() {
             return Ok(());

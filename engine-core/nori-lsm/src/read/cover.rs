@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use nori_sstable::{RangeTombstones, SeqNo};
 
-/// Range tombstones as of one moment, with the span that was found last.
+/// Range tombstones at one point in time, with the span that was found last.
 #[derive(Debug)]
 pub(crate) struct Cover {
     /// Each set is newer than those after it.

@@ -1,4 +1,4 @@
-//! Snapshots: the store as it was at one moment.
+//! Snapshots: point-in-time views of the store.
 
 use alloc::sync::Arc;
 

@@ -227,7 +227,7 @@ impl RunCursor {
     }
 
     /// The end of a range tombstone over `user`, if table `index` is set aside. A range that was
-    /// replaced must not fail on the damage that it has replaced.
+    /// replaced must not fail on the corrupt data that it has replaced.
     fn replaced_until(&self, index: usize, user: &[u8]) -> Option<Bytes> {
         self.run.tables.get(index).filter(|it| it.is_set_aside())?;
         let mut covering = self.covering.iter();

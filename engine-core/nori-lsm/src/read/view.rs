@@ -1,4 +1,4 @@
-//! Everything a reader needs, at one moment.
+//! A point-in-time view of everything that a reader needs.
 //!
 //! **Invariant: a view together with a seqno that was visible when, or after, the view was taken
 //! shows one state of the store, whatever is flushed, compacted or deleted meanwhile.** A view
@@ -24,7 +24,7 @@ use crate::tree::levels::{Levels, Run};
 use crate::tree::table_file::TableFile;
 use crate::tree::value_file::{Stored, ValueFileHandle};
 
-/// The memtables and tables at one moment.
+/// The memtables and tables at one point in time.
 #[derive(Debug, Clone)]
 pub(crate) struct View {
     pub(crate) active: Arc<Memtable>,

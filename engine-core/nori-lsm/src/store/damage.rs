@@ -1,4 +1,4 @@
-//! The repair of damaged tables, for a caller that has another copy of the data.
+//! The repair of corrupt tables, for a caller that has another copy of the data.
 
 use alloc::vec::Vec;
 use core::time::Duration;

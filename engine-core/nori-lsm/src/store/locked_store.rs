@@ -2,7 +2,7 @@
 //!
 //! **Invariant: the lock ends only after the last change has returned.** Jobs, ingestions and the
 //! log may outlive [`Lsm::close`](crate::Lsm::close). They all write through this wrapper, which
-//! refuses them from then on. To the next owner that looks like the end of a process.
+//! rejects them from then on. To the next owner, that looks like a process exit.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -48,7 +48,7 @@ impl LockedStore {
         Ok(Self(Arc::new(Lock { store, holder })))
     }
 
-    /// Waits for the changes under way, refuses later ones, and ends the locks. Reads still work.
+    /// Waits for changes in progress, rejects later ones, and releases the locks. Reads still work.
     pub(super) fn close_all(stores: &[Self]) {
         // Two of them may wrap one store, so stop all changes before any lock ends.
         let mut holders: Vec<_> = stores.iter().map(|store| store.0.holder.write()).collect();

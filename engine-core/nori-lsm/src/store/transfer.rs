@@ -58,7 +58,7 @@ impl<'a> Transfer<'a> {
     /// Copies table `number` to `copy`.
     ///
     /// # Errors
-    /// `Table` names the table of the source if that is damaged, else the copy.
+    /// `Table` names the source table if that is corrupt, and otherwise the copy.
     pub(crate) fn copy_table(
         &mut self,
         number: u64,
@@ -84,7 +84,7 @@ impl<'a> Transfer<'a> {
     /// Copies value file `number` to `copy`.
     ///
     /// # Errors
-    /// `Table` names the file of the source if that is damaged, else the copy.
+    /// `Table` names the source file if that is corrupt, and otherwise the copy.
     pub(crate) fn copy_value_file(
         &mut self,
         number: u64,

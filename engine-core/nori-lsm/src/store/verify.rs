@@ -1,6 +1,6 @@
 //! Verification: reads everything to check that it is what was written.
 //!
-//! **Invariant: nothing is changed, and after damage to one object the others are still read.**
+//! **Invariant: nothing is changed, and if one object is corrupt, the others are still read.**
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
@@ -69,7 +69,7 @@ impl Lsm {
                         verification.advance(ObjectId::log(0), lsn.0.saturating_sub(at));
                         at = lsn.0;
                     }
-                    // A flush released this part of the log meanwhile: no damage.
+                    // A flush released this part of the log in the meantime. It is not corrupt.
                     Err(nori_wal::Error::NoRecord { .. }) => break,
                     Err(error) => {
                         verification.record_damage(ObjectId::log(0), error.into())?;
@@ -177,7 +177,7 @@ impl<'a> Verification<'a> {
     }
 
     /// Returns the files that the manifests name, in all generations of backups; `None` where the
-    /// manifests are too damaged to tell.
+    /// manifests are too corrupt to tell.
     fn read_manifests(
         &mut self,
         store: &dyn BlockStore,
@@ -258,7 +258,7 @@ impl<'a> Verification<'a> {
         Ok(())
     }
 
-    /// Counts an object that was verified, and records its damage.
+    /// Counts an object that was verified, and records any corruption.
     fn record_result(&mut self, id: ObjectId, checked: Result<(), Error>) -> Result<(), Error> {
         self.verified.objects += 1;
         match checked {
@@ -320,7 +320,7 @@ impl<'a> Verification<'a> {
                 self.record_damage(segment.object, bad)?;
             }
         }
-        // The start and end of a damaged log are unknown.
+        // The start and end of a corrupt log are unknown.
         let is_intact = found.recovery.corrupt.is_empty();
         let held = found.recovery.holds_from(live.log_from);
         if let Err(missing) =
@@ -335,10 +335,10 @@ impl<'a> Verification<'a> {
         Ok(())
     }
 
-    /// Records damage.
+    /// Records corruption.
     ///
     /// # Errors
-    /// `error`, if it is not damage.
+    /// `error`, if it does not describe corruption.
     fn record_damage(&mut self, object: ObjectId, error: Error) -> Result<(), Error> {
         self.verified
             .findings
@@ -366,7 +366,7 @@ pub(crate) fn verify_table(
     first.map_or(Ok(()), Err)
 }
 
-/// As [`verify_table`], but continues past damage while `found` returns true.
+/// As [`verify_table`], but continues past corruption while `found` returns true.
 ///
 /// # Errors
 /// `Corrupt` when it is missing; `Table` when it cannot be opened.

@@ -2,7 +2,7 @@
 //!
 //! **Invariant: a batch and a transaction have the same writing methods, with the same meaning.**
 //! They are methods of both types instead of a trait, so that callers need not import one. Each
-//! type implements `add_version` and `add_range_tombstone`, which take the writes. `bind` refuses a
+//! type implements `add_version` and `add_range_tombstone`, which take the writes. `bind` rejects a
 //! keyspace of another store, and `hold` keeps the number of the keyspace that was just written.
 
 /// The writing methods of a type that has `add_version`, `add_range_tombstone`, `bind` and `hold`.

@@ -1,9 +1,9 @@
 //! Long stretches of deleted keys, remembered so that the next cursor jumps over them.
 //!
-//! **Invariant: a gap is a fact about one moment: at its seqno no key existed in its range.** The
-//! fact stays true, so writers need not know about gaps. A later reader shortens a gap by the keys
-//! that were put since, which the memtables list. If some of those writes are in tables already,
-//! the reader steps through the range and remembers it anew.
+//! **Invariant: a gap is a fact about one point in time: at its seqno no key existed in its
+//! range.** The fact stays true, so writers need not know about gaps. A later reader shortens a gap
+//! by the keys that were put since, which the memtables list. If some of those writes are in tables
+//! already, the reader steps through the range and remembers it anew.
 //!
 //! Without gaps, each read of the head of a queue would visit every tombstone that no compaction
 //! has dropped yet.

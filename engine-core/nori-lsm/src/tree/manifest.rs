@@ -1,8 +1,8 @@
 //! The list of live tables, as a log of edits.
 //!
-//! **Invariant: an edit takes effect once it is synced, and damage to a single record never makes
-//! an acknowledged edit disappear silently.** Each record carries a watermark: the offset at which
-//! the last completed sync ended. After every edit, a seal record is appended and synced. Its
+//! **Invariant: an edit takes effect once it is synced, and corruption of a single record never
+//! makes an acknowledged edit disappear silently.** Each record carries a watermark: the offset at
+//! which the last completed sync ended. After every edit, a seal record is appended and synced. Its
 //! watermark marks the end of the edit. Bad bytes below any watermark are corruption. Bad bytes
 //! above all watermarks are a torn tail.
 //!
@@ -199,7 +199,7 @@ impl Manifest {
         if self.is_inherited {
             self.rollover(self.live.clone())?;
         } else if self.end > self.rollover_bytes {
-            // There may still be room for an edit.
+            // There may still be space for an edit.
             self.rollover_unless_full()?;
         }
         let fits = "an edit of our own fits the live set";
@@ -209,7 +209,7 @@ impl Manifest {
         self.append_synced(Kind::Edit, &edit.encode())?;
         self.live.apply(edit).expect(fits);
         self.trial = Some(trial);
-        // The edit is durable. The seal only distinguishes damage to the edit from a torn tail, and
+        // The edit is durable. The seal only distinguishes a corrupt edit from a torn tail, and
         // the next record does that too. If the sync fails here, the next edit reports it.
         let sealed = if is_sole_evidence {
             self.seal_in_next_unit()
@@ -292,7 +292,7 @@ impl Manifest {
         self.head.number
     }
 
-    /// Whether the rollover of the opening still waits for room. Until then the last edit is
+    /// Whether the rollover of the opening still waits for free space. Until then the last edit is
     /// durable only if it [is sealed](Recovered::is_sealed): a sync does not undo a failed one.
     pub(crate) const fn is_inherited(&self) -> bool {
         self.is_inherited

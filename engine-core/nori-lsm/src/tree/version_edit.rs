@@ -558,7 +558,7 @@ fn level(reader: &mut Reader<'_>) -> Option<u8> {
     (usize::from(level) < LEVEL_COUNT).then_some(level)
 }
 
-/// Larger than any figure of a table.
+/// Larger than any size or count in a table.
 const QUANTITY_MAX: u64 = 1 << 48;
 
 #[cfg(test)]

@@ -156,7 +156,7 @@ impl Writer {
         }
     }
 
-    /// Commits the batches that found no room in the log, and makes them visible.
+    /// Commits the batches that could not be logged for lack of space, and makes them visible.
     pub(super) fn repeat_failed_commit(
         &self,
         wal: &Wal,

@@ -83,7 +83,7 @@ impl Writer {
     }
 
     /// The LSN from which the log is needed once `flushed` is in tables. At most the durable end of
-    /// the log: a log that ends below this LSN after a power cut would count as damaged.
+    /// the log: a log that ends below this LSN after a power failure would count as corrupt.
     fn log_needed_from(&self, flushed: &Memtable) -> Option<Lsn> {
         let wal = self.wal.as_ref()?;
         Some(flushed.log_end().min(wal.durable_lsn()))

@@ -3,7 +3,7 @@ use alloc::vec;
 use super::*;
 use crate::{CompactionFilter, KeyspaceOptions, MergeOperator, MergeRefused};
 
-/// Appends operands, and refuses the operand `!`.
+/// Appends operands, and rejects the operand `!`.
 #[derive(Debug)]
 struct Append;
 

@@ -1,4 +1,4 @@
-//! The parts of a manifest, whole or damaged, for operators and tools.
+//! The parts of a manifest, intact or corrupt, for operators and tools.
 //!
 //! **Invariant: every byte of the object belongs to exactly one part, or is padding between
 //! records.** This does not decide which manifest is current; [`recover`](super::recover) does.

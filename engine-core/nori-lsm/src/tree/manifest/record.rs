@@ -120,7 +120,8 @@ impl Successor {
         payload
     }
 
-    /// Encodes the record twice, starting at `at`, so that one copy survives damage to the other.
+    /// Encodes the record twice, starting at `at`, so that one copy survives corruption of the
+    /// other.
     pub(crate) fn encode_twice(self, head: &Head, at: u64, watermark: u64) -> Vec<u8> {
         let payload = self.encode();
         let mut bytes = encode(head, at, Kind::Superseded, watermark, &payload);

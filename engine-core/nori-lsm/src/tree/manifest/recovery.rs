@@ -243,7 +243,7 @@ fn read(store: &dyn BlockStore, number: u64) -> Result<Contents, Unreadable> {
 }
 
 impl Contents {
-    /// Classifies the bytes from `damaged` on as a torn tail or as damage to durable records. A
+    /// Classifies the bytes from `damaged` on as a torn tail or as corruption of durable records. A
     /// record should begin at `damaged`, but none verifies there. A torn tail may be followed only
     /// by the record with which an open named a successor.
     fn read_past_damage(&mut self, bytes: &[u8], damaged: u64) -> Result<(), Unreadable> {
@@ -268,7 +268,7 @@ impl Contents {
                 }
             }
         }
-        // A successor holds everything that this manifest held, so damage here does not matter
+        // A successor holds everything that this manifest held, so corruption here does not matter
         // then.
         if self.successor.is_none() && (durable_to > damaged || unexpected) {
             return Err(Unreadable::Failed(corrupt(id, damaged, Damage::Record)));
