@@ -119,7 +119,8 @@ pub enum Error {
     /// A keyspace handle or a snapshot belongs to another store, or a keyspace handle was obtained
     /// before this store was reopened. Nothing was read or written.
     #[error(
-        "the keyspace handle or snapshot belongs to another store, or the handle predates a reopen; get a new one from this store"
+        "the keyspace handle or snapshot belongs to another store, or the handle predates a \
+         reopen; get a new one from this store"
     )]
     WrongStore,
     /// The keyspace name is invalid, or the caller tried to drop the default keyspace.
@@ -130,7 +131,8 @@ pub enum Error {
     },
     /// The store has reached the maximum number of keyspaces. Nothing was changed.
     #[error(
-        "a store has at most 65,534 keyspaces; a dropped one counts until its handles and older snapshots are released"
+        "a store has at most 65,534 keyspaces; a dropped one counts until its handles and older \
+         snapshots are released"
     )]
     KeyspacesFull,
     /// An entry is out of order or out of range.

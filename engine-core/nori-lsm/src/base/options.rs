@@ -158,8 +158,9 @@ pub enum Compaction {
     ///
     /// Tables are dropped whole, and their keys then read as not found. Merge operands are kept
     /// even if the value that they apply to is dropped. When level 0 has more than `fresh_runs_min`
-    /// sorted runs, the smallest pair of adjacent runs is merged. `fresh_runs_min` must be at least
-    /// 2. Tables that another strategy moved to lower levels count as older than all later writes.
+    /// sorted runs, the smallest pair of adjacent runs is merged. `fresh_runs_min` must be at
+    /// least 2. Tables that another strategy moved to lower levels count as older than all later
+    /// writes.
     Fifo {
         /// The maximum total size of the tables in bytes. While a job is running, the total may
         /// exceed this by one sorted run.
