@@ -47,9 +47,11 @@ use crate::replication::{FollowerState, Unlimited};
 pub use self::dormant::Common;
 pub(crate) use self::dormant::Dormant;
 
-/// One replica of a Raft group.
+/// One replica of a Raft group, as a state machine that performs no I/O.
 ///
-/// The crate's documentation lists the host's duties.
+/// The host passes inputs to [`handle_input`](Self::handle_input), executes the outputs of
+/// [`poll_output`](Self::poll_output), and sets a timer for [`poll_timeout`](Self::poll_timeout).
+/// See [Host responsibilities](crate#host-responsibilities) for the full contract.
 #[derive(Debug)]
 pub struct Raft {
     config: Config,
@@ -80,10 +82,11 @@ pub struct Raft {
 }
 
 impl Raft {
-    /// Starts a replica from what storage holds.
+    /// Creates a replica from its stored state. Pass [`Restored::fresh`] on the first start.
     ///
     /// # Errors
-    /// [`Error::Config`] and [`Error::Restored`]; nothing was built.
+    /// Returns [`Error::Config`] if `config` is invalid, and [`Error::Restored`] if `restored` is
+    /// inconsistent.
     pub fn new(config: Config, restored: Restored, now: Mono) -> Result<Self, Error> {
         config.check()?;
         restored.check()?;
@@ -141,16 +144,20 @@ impl Raft {
         })
     }
 
-    /// Takes one input at time `now`. If `now` is before the time of an earlier input, that time is
-    /// used.
+    /// Processes one input at time `now`. If `now` is before the time of an earlier input, the
+    /// replica uses that input's time instead.
     ///
     /// # Errors
-    /// [`Error::PeerMisuse`], [`Error::UnknownWrite`] and [`Error::NotRecovered`]; the state is
-    /// unchanged.
+    /// - [`Error::PeerMisuse`] if a message or snapshot violates the protocol.
+    /// - [`Error::UnknownWrite`] if [`Input::Durable`] reports a write that was never issued.
+    /// - [`Error::NotRecovered`] if [`Input::Recover`] is rejected.
+    ///
+    /// In each case the input is ignored, and the replica remains usable.
     ///
     /// # Panics
-    /// When the host contradicts itself: it reports entries as applied that were never handed out,
-    /// compacts or exports beyond its applied index, or installs a snapshot without being asked to.
+    /// Panics if the host reports entries as applied that it was never asked to apply, compacts the
+    /// log or exports a snapshot beyond the applied index, or reports a snapshot as installed that
+    /// it was not asked to install.
     pub fn handle_input(&mut self, now: Mono, input: Input) -> Result<(), Error> {
         if clock_jumped(self.now, now, &self.config) {
             self.end_lease();
@@ -243,14 +250,14 @@ impl Raft {
         Ok(())
     }
 
-    /// Returns the next output. Drain until `None` after every input, or after several inputs to
-    /// batch their writes and messages.
+    /// Returns the next output. Call this until it returns `None` after every input, or after
+    /// several inputs to batch their writes and messages.
     #[inline]
     pub fn poll_output(&mut self) -> Option<Output> {
         self.poll_output_within(&mut Unlimited)
     }
 
-    /// The time at which to feed [`Input::Timeout`], or `None` if no timer is running.
+    /// The time at which to pass in [`Input::Timeout`], or `None` if no timer is running.
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Mono> {
         let due = match &self.role {
@@ -321,20 +328,21 @@ impl Raft {
         self.term
     }
 
-    /// The leader of that term, where known.
+    /// The leader of the current term, if known.
     #[must_use]
     pub const fn leader(&self) -> Option<NodeId> {
         self.leader
     }
 
-    /// The members of the group: the newest configuration in the log, committed or not. `None`
-    /// until a leader has sent one.
+    /// The group's active configuration, which is the latest one in the log, whether or not it is
+    /// committed. On a replica that joins an existing group, this is `None` until a leader has sent
+    /// one.
     #[must_use]
     pub fn configuration(&self) -> Option<&Configuration> {
         Some(self.membership.current()).filter(|current| !current.voters().is_empty())
     }
 
-    /// Up to here the log is committed.
+    /// The index of the last entry that is known to be committed.
     #[must_use]
     pub const fn commit_index(&self) -> LogIndex {
         self.commit_index

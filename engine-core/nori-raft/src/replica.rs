@@ -15,7 +15,10 @@ use crate::protocol::{
 use crate::raft::{Common, Dormant, Raft};
 use crate::replication::{SendWindow, Unlimited};
 
-/// A [`Raft`] that takes a compact form while it sleeps. Its contract is that of [`Raft`].
+/// A [`Raft`] that switches to a compact representation while it is quiesced.
+///
+/// Use it in a host that runs many groups. The host's responsibilities are the same as for
+/// [`Raft`].
 #[derive(Debug)]
 pub struct Replica {
     common: Arc<Common>,
@@ -29,14 +32,14 @@ enum State {
 }
 
 impl Replica {
-    /// Starts a replica from what storage holds. `settings` may differ from `common` only in the
-    /// founders, the priority and the seed.
+    /// Creates a replica from its stored state. `settings` may differ from the settings in `common`
+    /// only in `founders`, `priority` and `seed`.
     ///
     /// # Errors
-    /// Those of [`Raft::new`].
+    /// Fails in the same cases as [`Raft::new`].
     ///
     /// # Panics
-    /// When other settings differ.
+    /// Panics if any other setting differs.
     pub fn new(
         common: &Arc<Common>,
         settings: Config,
@@ -49,7 +52,10 @@ impl Replica {
             seed: common.settings.seed,
             ..settings
         };
-        assert!(same == common.settings, "what is shared is the same");
+        assert!(
+            same == common.settings,
+            "settings may differ from `common` only in founders, priority and seed"
+        );
         Ok(Self {
             common: Arc::clone(common),
             state: State::Active(Raft::new(settings, restored, now)?.into()),
@@ -59,7 +65,7 @@ impl Replica {
     /// See [`Raft::handle_input`].
     ///
     /// # Errors
-    /// Those of [`Raft::handle_input`]; the state is unchanged.
+    /// Fails in the same cases as [`Raft::handle_input`], and ignores the input.
     pub fn handle_input(&mut self, now: Mono, input: Input) -> Result<(), Error> {
         self.activate().handle_input(now, input)
     }
@@ -253,7 +259,7 @@ impl Replica {
         }
     }
 
-    /// Whether it sleeps in its compact form.
+    /// Whether the replica is quiesced and currently in its compact representation.
     #[must_use]
     pub const fn is_away(&self) -> bool {
         matches!(self.state, State::Dormant(_))

@@ -14,14 +14,16 @@
 
 use norikv_types::Term;
 
-/// The term in which a replica must continue if its log was discarded and its state machine kept.
-/// `known` is a term of the last epoch in which it took part; the upper 32 bits of a term are its
-/// epoch.
+/// Returns the term in which a replica must restart if its log was discarded but its state machine
+/// was kept.
 ///
-/// The group's next election then needs the votes of all voters, so that the newest remaining log
-/// wins. Entries that no voter has any more are lost, even if they were committed. The winner makes
-/// the other replicas learners. Its host may [skip the lost indexes](crate::Raft::skip_to), and must
-/// then promote them again.
+/// The upper 32 bits of a term are its *epoch*. `known` is any term of the last epoch in which the
+/// replica participated, and the result is the first term of the next epoch.
+///
+/// The group's next election then requires the votes of all voters, so that the most up-to-date
+/// remaining log wins. Entries that no voter still has are lost, even if they were committed. The
+/// winner demotes the other replicas to learners. Its host may [skip the lost
+/// indexes](crate::Raft::skip_to), and must then promote the learners again.
 #[must_use]
 pub const fn term_after_log_loss(known: Term) -> Term {
     Term((log_loss_epoch(known) + 1).saturating_mul(TERMS_PER_EPOCH))
@@ -32,7 +34,7 @@ pub(crate) const fn needs_all_votes(term: Term, last_term: Term) -> bool {
     log_loss_epoch(last_term) < log_loss_epoch(term)
 }
 
-/// The epoch of `term`: 0 until [a log is discarded](term_after_log_loss).
+/// Returns the epoch of `term`, which is 0 until [a log is discarded](term_after_log_loss).
 #[must_use]
 pub const fn log_loss_epoch(term: Term) -> u64 {
     term.0 / TERMS_PER_EPOCH

@@ -109,7 +109,7 @@ impl Applier {
     pub(crate) fn applied(&mut self, index: LogIndex) {
         assert!(
             index <= self.handed_out_index,
-            "only what was handed out is applied"
+            "the host reported an entry as applied that it was not asked to apply"
         );
         self.applied_index = self.applied_index.max(index);
         while self
@@ -136,11 +136,11 @@ impl Applier {
     pub(crate) fn installed(&mut self, snapshot: SnapshotMeta) {
         assert!(
             self.installing.take() == Some(snapshot),
-            "only the snapshot that was asked for is installed"
+            "the host installed a snapshot that it was not asked to install"
         );
         assert!(
             snapshot.index > self.handed_out_index,
-            "the state never goes back"
+            "a snapshot must not roll the state machine back"
         );
         self.handed_out_index = snapshot.index;
         self.fetching = None;

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use super::quorum::{JointQuorum, MajorityQuorum};
 
-/// The members of a group. All lists are sorted.
+/// The members of a group and their roles. All lists are sorted by node id.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "Parts")]
 pub struct Configuration {
@@ -39,34 +39,36 @@ struct Parts {
     auto_leave: bool,
 }
 
-/// A step for one node. Repeating one, or removing a node that is no member, changes nothing.
+/// A membership change for a single node.
+///
+/// Repeating a change, or removing a node that is not a member, has no effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Change {
     /// Adds a member that votes and holds data, or promotes a learner.
     AddVoter(NodeId),
-    /// Adds a member that gets entries but neither votes nor counts towards a majority, or demotes
-    /// a voter.
+    /// Adds a learner, or demotes a voter to one. A learner receives entries, but neither votes nor
+    /// counts towards a majority.
     AddLearner(NodeId),
-    /// Adds a member that votes and acknowledges but gets no commands. Only a new node can become a
-    /// witness.
+    /// Adds a witness, which votes and acknowledges entries but receives no commands. Only a new
+    /// node can become a witness.
     AddWitness(NodeId),
     /// Removes the node from the group.
     Remove(NodeId),
 }
 
-/// A change of the configuration; the steps are taken in order.
+/// A change to a group's [`Configuration`]. Its steps are applied in order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MembershipChange {
-    /// Changes directly if at most one voter differs. Otherwise uses a joint configuration, which
-    /// the leader leaves automatically.
+    /// Switches directly to the new configuration if at most one voter changes. Otherwise enters a
+    /// joint configuration, which the leader leaves automatically.
     Auto(Vec<Change>),
-    /// Changes directly. Refused if more than one voter differs.
+    /// Switches directly to the new configuration. Rejected if more than one voter changes.
     Simple(Vec<Change>),
     /// Enters a joint configuration.
     Joint {
-        /// The steps that lead to the incoming half.
+        /// The steps that produce the incoming configuration.
         changes: Vec<Change>,
-        /// Whether the leader leaves it once it is committed.
+        /// Whether the leader automatically leaves the joint configuration once it is committed.
         auto_leave: bool,
     },
     /// Leaves the joint configuration.
@@ -83,16 +85,18 @@ pub enum ConfigurationFault {
     /// All voters are witnesses, so no voter would hold the data.
     #[error("no remaining voter holds data")]
     OnlyWitnesses,
-    /// Node 0 never exists.
+    /// A member has the id 0, which is not a valid node id.
     #[error("0 is not a valid node id")]
     NodeZero,
-    /// One node in two roles, or a role in the wrong place. No change leads to this.
+    /// A node has two roles, or a role that is inconsistent with the rest of the configuration.
+    /// [`Configuration::change`] never produces this.
     #[error("a node has two roles")]
     TwoRoles,
-    /// Members are not in order. No change leads to this.
+    /// A list of members is not sorted. [`Configuration::change`] never produces this.
     #[error("members are not sorted")]
     Unsorted,
-    /// Two majorities might share no voter.
+    /// A simple change adds or removes more than one voter, so the old and new majorities might not
+    /// overlap.
     #[error("more than one voter changes without a joint configuration")]
     ManyVoters,
     /// The configuration is joint, and must be left before another change.
@@ -101,17 +105,19 @@ pub enum ConfigurationFault {
     /// There is no joint configuration to leave.
     #[error("the configuration is not joint")]
     NotJoint,
-    /// A member that has commands cannot become a witness, and a witness, which has none, cannot
-    /// take another role. Remove the node first, then add it again without its data.
+    /// An existing member cannot become a witness, because it stores commands. A witness cannot
+    /// take another role, because it stores none. Remove the node first, then add it again without
+    /// its data.
     #[error("a member cannot change its role to or from witness")]
     WitnessStays,
 }
 
 impl Configuration {
-    /// A configuration with only these voters.
+    /// Creates a configuration that consists of `voters`.
     ///
     /// # Errors
-    /// `NoVoters` and `NodeZero`.
+    /// Returns [`ConfigurationFault::NoVoters`] if `voters` is empty, and
+    /// [`ConfigurationFault::NodeZero`] if it contains node 0.
     pub fn new(voters: impl IntoIterator<Item = NodeId>) -> Result<Self, ConfigurationFault> {
         let mut configuration = Self::unknown();
         for voter in voters {
@@ -132,10 +138,11 @@ impl Configuration {
         }
     }
 
-    /// The configuration after `change`. It equals `self` if there was nothing to change.
+    /// Returns the configuration that results from `change`. It equals `self` if the change has no
+    /// effect.
     ///
     /// # Errors
-    /// The change or the resulting configuration is invalid.
+    /// Fails if the change or the resulting configuration is invalid.
     pub fn change(&self, change: &MembershipChange) -> Result<Self, ConfigurationFault> {
         match change {
             MembershipChange::Auto(changes) => {
@@ -160,7 +167,7 @@ impl Configuration {
         }
     }
 
-    /// The majorities that votes and acknowledgements must reach.
+    /// The quorum that is required to win an election or commit an entry.
     #[must_use]
     pub fn quorum(&self) -> JointQuorum<'_> {
         JointQuorum {
@@ -175,55 +182,56 @@ impl Configuration {
         &self.voters
     }
 
-    /// The voters before the change that is under way; empty when none is.
+    /// The outgoing voters of a joint configuration. Empty if the configuration is not joint.
     #[must_use]
     pub fn outgoing(&self) -> &[NodeId] {
         &self.outgoing
     }
 
-    /// Members that get entries but do not vote.
+    /// The members that receive entries but do not vote.
     #[must_use]
     pub fn learners(&self) -> &[NodeId] {
         &self.learners
     }
 
-    /// Outgoing voters that are learners once the joint configuration is left.
+    /// The outgoing voters that become learners when the group leaves the joint configuration.
     #[must_use]
     pub fn learners_next(&self) -> &[NodeId] {
         &self.learners_next
     }
 
-    /// Voters that hold no commands.
+    /// The voters that store no commands.
     #[must_use]
     pub fn witnesses(&self) -> &[NodeId] {
         &self.witnesses
     }
 
-    /// Whether two sets of voters decide together.
+    /// Whether this is a joint configuration, in which decisions need a majority of both the
+    /// incoming and the outgoing voters.
     #[must_use]
     pub const fn is_joint(&self) -> bool {
         !self.outgoing.is_empty()
     }
 
-    /// Whether the leader leaves the joint configuration by itself.
+    /// Whether the leader leaves this joint configuration automatically.
     #[must_use]
     pub const fn leaves_by_itself(&self) -> bool {
         self.auto_leave
     }
 
-    /// Whether `id` votes, in either half.
+    /// Whether `id` is an incoming or outgoing voter.
     #[must_use]
     pub fn is_voter(&self, id: NodeId) -> bool {
         contains(&self.voters, id) || contains(&self.outgoing, id)
     }
 
-    /// Whether `id` gets entries but does not vote.
+    /// Whether `id` is a learner, which receives entries but does not vote.
     #[must_use]
     pub fn is_learner(&self, id: NodeId) -> bool {
         contains(&self.learners, id)
     }
 
-    /// Whether `id` is a voter without commands.
+    /// Whether `id` is a witness, which votes but stores no commands.
     #[must_use]
     pub fn is_witness(&self, id: NodeId) -> bool {
         contains(&self.witnesses, id)
@@ -240,7 +248,7 @@ impl Configuration {
         self.is_voter(id) || self.is_learner(id)
     }
 
-    /// Every voter of either half, by id, each once.
+    /// The incoming and outgoing voters, sorted by id and without duplicates.
     #[must_use]
     pub fn all_voters(&self) -> Vec<NodeId> {
         let mut voters = self.voters.clone();
@@ -250,7 +258,7 @@ impl Configuration {
         voters
     }
 
-    /// All members, by id, each once.
+    /// All members, sorted by id and without duplicates.
     #[must_use]
     pub fn members(&self) -> Vec<NodeId> {
         let mut members = self.all_voters();

@@ -15,7 +15,9 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::entry::Entry;
 
-/// Consecutive entries; cloning copies nothing. Read it as a slice.
+/// An immutable sequence of consecutive log entries.
+///
+/// It dereferences to a slice of [`Entry`]. Clones share the same buffer, so cloning is cheap.
 #[derive(Clone, Default)]
 pub struct Entries {
     /// `None`: there are none.
@@ -38,7 +40,7 @@ impl Entries {
             .into()
     }
 
-    /// No entries.
+    /// Creates an empty sequence.
     #[must_use]
     pub const fn new() -> Self {
         Self { buffer: None }

@@ -10,90 +10,97 @@ use serde::{Deserialize, Serialize};
 use super::configuration::Configuration;
 use super::error::{Error, RestoredFault};
 
-/// One position of the log (Raft §5.3). Equal (term, index) means equal payload on every replica,
-/// except that witnesses have no commands.
+/// A log entry (Raft §5.3).
+///
+/// Entries with the same term and index have the same payload on every replica, except that
+/// witnesses store no commands.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
-    /// Term of the leader that appended it.
+    /// The term of the leader that appended the entry.
     pub term: Term,
-    /// Its position, 1 and up.
+    /// The entry's position in the log, starting at 1.
     pub index: LogIndex,
-    /// Its content.
+    /// The entry's content.
     pub payload: Payload,
 }
 
 /// The content of an entry.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Payload {
-    /// No command. A leader opens its term with one, so that it can commit earlier entries
-    /// (dissertation §6.4).
+    /// An empty entry. A leader appends one at the start of its term, so that it can commit entries
+    /// from earlier terms (dissertation §6.4).
     Noop,
-    /// A command for the state machine; the bytes are the host's.
+    /// A command for the state machine. Raft does not interpret the bytes.
     Command(Bytes),
-    /// The group's members from here on, in full. In force as soon as it is in the log
-    /// (dissertation §4.1); the state machine keeps the newest one that it applied.
+    /// The group's complete new configuration. It takes effect as soon as it is appended to the log
+    /// (dissertation §4.1). The state machine must store the latest one that it has applied.
     Configuration(Box<Configuration>),
-    /// A command as a witness gets it, without its bytes.
+    /// A command whose bytes were omitted because the recipient is a witness.
     Elided,
 }
 
-/// The state besides the log that must survive a crash (Raft figure 2).
+/// The state that must survive a crash in addition to the log (Raft figure 2).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HardState {
-    /// Latest term this replica has seen.
+    /// The latest term that this replica has seen.
     pub term: Term,
-    /// The node that it voted for in that term.
+    /// The node that this replica voted for in `term`.
     pub voted_for: Option<NodeId>,
-    /// A lower bound of what is committed, never above the durable log.
+    /// A lower bound on the commit index. It never exceeds the last durable entry.
     pub commit_index: LogIndex,
 }
 
-/// The position that a snapshot of the state machine covers.
+/// The position in the log up to which a snapshot covers the state machine.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SnapshotMeta {
-    /// Index of the last entry it covers; 0 for none.
+    /// The index of the last entry that the snapshot covers, or 0 if there is no snapshot.
     pub index: LogIndex,
-    /// Term of that entry.
+    /// The term of that entry.
     pub term: Term,
 }
 
-/// Consecutive indexes of a log.
+/// An inclusive range of log indexes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct IndexRange {
-    /// The first one.
+    /// The first index.
     pub from: LogIndex,
-    /// The last one.
+    /// The last index, inclusive.
     pub up_to: LogIndex,
 }
 
 /// The stored state from which a replica starts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Restored {
-    /// The newest durable hard state; the default when there is none.
+    /// The latest durable hard state, or the default if none was stored.
     pub hard_state: HardState,
-    /// The log starts after it; the state machine holds at least this.
+    /// The position after which the log starts. The state machine must include at least the entries
+    /// up to this position.
     pub snapshot: SnapshotMeta,
-    /// Up to here the state machine is durable; entries above it are handed out again.
+    /// The index up to which the state machine is durable. Later entries are emitted again in
+    /// [`Output::Apply`](crate::Output::Apply).
     pub applied: LogIndex,
-    /// The newest configuration that the state machine has applied; `None`: none yet, and
-    /// [`Config::founders`](crate::Config::founders) are in force until the log has one.
+    /// The latest configuration that the state machine has applied. If it is `None`, the voters in
+    /// [`Config::founders`](crate::Config::founders) are used until the log contains a
+    /// configuration.
     pub configuration: Option<Configuration>,
-    /// The durable log after `snapshot`, without the `damaged` entries.
+    /// The durable entries after `snapshot`, excluding those in `damaged`.
     pub entries: Vec<Entry>,
-    /// Entries that were in the log and cannot be read, as separate stretches in ascending order.
-    /// If the last stretch is at the log's end, it gives the log's former last index.
+    /// The entries that were stored but can no longer be read, as non-adjacent ranges in ascending
+    /// order. If the end of the log is unreadable, the last range ends at the log's former last
+    /// index.
     pub damaged: Vec<IndexRange>,
-    /// The newest term or vote may be lost: the replica has forgotten what it promised. It takes no
-    /// part in the group until it is erased and starts again as a learner.
+    /// Whether the latest term or vote may have been lost. Such a replica may have forgotten a vote
+    /// that it cast, so it does not participate in the group until it is erased and rejoins as a
+    /// learner.
     pub amnesia: bool,
-    /// Nothing was ever stored here: the replica has promised nothing and may vote at once. A
-    /// restarted replica grants no vote for one minimum election timeout, since it may support a
-    /// lease that it has forgotten.
+    /// Whether this replica has never stored anything. A fresh replica may vote immediately. A
+    /// restarted replica grants no votes for one minimum election timeout, because a leader may
+    /// still hold a lease that relies on it.
     pub fresh: bool,
 }
 
 impl Entry {
-    /// Its term and index.
+    /// The entry's term and index.
     #[must_use]
     pub const fn version(&self) -> Version {
         Version {
@@ -102,7 +109,8 @@ impl Entry {
         }
     }
 
-    /// Its size, as limits count it: the command and a fixed 16 bytes for term and index.
+    /// The size in bytes that counts towards the limits in [`Config`](crate::Config): the command's
+    /// length plus 16 bytes for the term and index.
     #[must_use]
     pub fn size(&self) -> u64 {
         Self::OVERHEAD + self.payload.size()
@@ -124,7 +132,7 @@ impl Entry {
 }
 
 impl Payload {
-    /// Bytes of the command.
+    /// The length of the command in bytes, or 0 for any other payload.
     #[must_use]
     pub fn size(&self) -> u64 {
         match self {
@@ -135,7 +143,7 @@ impl Payload {
 }
 
 impl SnapshotMeta {
-    /// The position it covers.
+    /// The term and index of the last entry that the snapshot covers.
     #[must_use]
     pub const fn version(&self) -> Version {
         Version {
@@ -146,7 +154,7 @@ impl SnapshotMeta {
 }
 
 impl Restored {
-    /// A replica that starts for the first time.
+    /// Returns the state of a replica that is starting for the first time.
     #[must_use]
     pub fn fresh() -> Self {
         Self {
@@ -161,7 +169,7 @@ impl Restored {
         }
     }
 
-    /// Index of the last entry that can be read, or of the snapshot.
+    /// The index of the last readable entry, or the snapshot's index if there are no entries.
     #[must_use]
     pub fn last_index(&self) -> LogIndex {
         self.entries
@@ -172,7 +180,7 @@ impl Restored {
     /// Checks that a correct replica could have written this state.
     ///
     /// # Errors
-    /// [`Error::Restored`] names the first fault.
+    /// Returns [`Error::Restored`] with the first problem found.
     pub fn check(&self) -> Result<(), Error> {
         let fail = |index, fault| Err(Error::Restored { index, fault });
         let mut last = self.snapshot.version();

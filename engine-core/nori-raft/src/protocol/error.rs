@@ -7,44 +7,45 @@ use norikv_types::{LogIndex, NodeId, Term};
 use super::io::WriteId;
 use super::recovery::RecoveryFault;
 
-/// Why a call was refused. The state is unchanged.
+/// The reason why a call failed. The replica's state is unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// The settings contradict each other; no machine was built.
+    /// The settings are invalid. No replica was created.
     #[error("invalid settings for the raft group: {fault:?}")]
     Config {
         /// What is wrong.
         fault: ConfigFault,
     },
-    /// The restored state cannot have been written by a correct replica. No machine was built.
+    /// The restored state cannot have been written by a correct replica. No replica was created.
     #[error("restored raft state is corrupt at index {index}: {fault:?}")]
     Restored {
-        /// Index at which it was seen.
+        /// The log index at which the problem was found.
         index: LogIndex,
         /// What is wrong.
         fault: RestoredFault,
     },
-    /// A peer sent a message that no correct peer sends. All of it was ignored, its term included.
+    /// A peer sent a message that violates the protocol. The whole message was ignored, including
+    /// its term.
     #[error("{from} violated the protocol in term {term}: {misuse:?}")]
     PeerMisuse {
         /// The peer.
         from: NodeId,
         /// The term in its message.
         term: Term,
-        /// What it did.
+        /// The violation.
         misuse: Misuse,
     },
-    /// The host reported a write that this machine never asked for. Ignored.
+    /// The host reported a write that this replica never issued. The report was ignored.
     #[error("write {number} of term {term} was never issued", number = write.number, term = write.term)]
     UnknownWrite {
-        /// The id as reported.
+        /// The id that the host reported.
         write: WriteId,
     },
-    /// The replica refused to lead without a majority.
+    /// The replica rejected an [`Input::Recover`](crate::Input::Recover).
     #[error("{fault}")]
     NotRecovered {
-        /// Why.
+        /// The reason.
         fault: RecoveryFault,
     },
 }
@@ -53,17 +54,18 @@ pub enum Error {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum ConfigFault {
-    /// Node 0 never exists.
+    /// `id` or one of `founders` is 0, which is not a valid node id.
     NodeZero,
-    /// Zero, or not below the minimum election timeout.
+    /// `heartbeat_interval` is zero, or is not below `election_timeout_min`.
     HeartbeatInterval,
-    /// The minimum is above the maximum.
+    /// `election_timeout_min` is above `election_timeout_max`.
     ElectionTimeout,
-    /// Above [`PRIORITY_MAX`](crate::PRIORITY_MAX).
+    /// `priority` is above [`PRIORITY_MAX`](crate::PRIORITY_MAX).
     Priority,
-    /// A million parts or more.
+    /// `clock_drift_ppm` is 1,000,000 or more.
     ClockDrift,
-    /// A limit of zero lets nothing through.
+    /// `inflight_messages_max`, `inflight_bytes_max`, `append_bytes_max` or `uncommitted_bytes_max`
+    /// is zero.
     ZeroLimit,
 }
 
@@ -71,7 +73,7 @@ pub enum ConfigFault {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum RestoredFault {
-    /// Entries do not follow the snapshot and each other without a gap.
+    /// The snapshot, the entries and the `damaged` ranges do not form a contiguous log.
     Gap,
     /// An entry's term is below its predecessor's.
     TermOrder,
@@ -81,41 +83,43 @@ pub enum RestoredFault {
     CommitBeyondLog,
     /// The applied index is above the last entry: applied entries are missing.
     AppliedBeyondLog,
-    /// The applied index is below the snapshot, which storage holds in full.
+    /// The applied index is below the snapshot's index, although the state machine must contain
+    /// everything that the snapshot covers.
     AppliedBelowSnapshot,
-    /// A vote for node 0, which never exists.
+    /// The stored vote is for node 0, which is not a valid node id.
     VotedForNobody,
-    /// A replica cannot be fresh and have a history.
+    /// `fresh` is set, but the state has a term, a snapshot, entries or a configuration.
     FreshWithHistory,
 }
 
-/// What a peer did that no correct peer does.
+/// A protocol violation by a peer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Misuse {
-    /// The sender claims to be this replica itself, or node 0, which never exists.
+    /// The sender has this replica's own id, or the invalid id 0.
     Impostor,
-    /// A term or an index beyond half of the 64-bit range.
+    /// A term or an index exceeds half of the 64-bit range, or is impossible in this message, such
+    /// as a vote request for term 0.
     OutOfRange,
-    /// Entries whose indexes are not consecutive, or whose terms decrease.
+    /// The indexes of the entries are not consecutive, or their terms decrease.
     EntryOrder,
-    /// An entry of a term above the message's.
+    /// An entry's term is higher than the message's term.
     EntryTerm,
-    /// It claims to lead a term that another node leads.
+    /// The sender claims to be the leader of a term that already has a different leader.
     SecondLeader,
-    /// It would overwrite committed entries.
+    /// The message would overwrite committed entries.
     RewritesCommitted,
-    /// It would overwrite entries that it sent itself in the same term.
+    /// The message would overwrite entries that the same leader sent earlier in the same term.
     RewritesOwn,
-    /// A command for a witness, or an entry without its command for another member.
+    /// A witness received a command, or another member received an entry without its command.
     WrongKind,
-    /// It acknowledges entries that were never sent.
+    /// The message acknowledges entries that were never sent.
     AcknowledgesUnsent,
-    /// It answers a round of heartbeats that was never started.
+    /// The message responds to a heartbeat round that was never started.
     AnswersUnasked,
-    /// It grants a vote for a term in which this replica did not campaign, or a pre-vote although
-    /// its own term has reached the campaign's.
+    /// The message grants a vote for a term in which this replica did not campaign, or grants a
+    /// pre-vote although the sender has already reached the campaign's term.
     GrantsOtherTerm,
-    /// A snapshot at index 0 or term 0, or of a term above the message's.
+    /// A snapshot has index 0, term 0, or a term higher than the message's term.
     EmptySnapshot,
 }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::entry::SnapshotMeta;
 use super::status::{PeerState, Role};
 
-/// A change inside a replica.
+/// A state change in a replica, reported for logging, metrics and monitoring.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Event {
@@ -14,42 +14,42 @@ pub enum Event {
     RoleChanged {
         /// The new role.
         role: Role,
-        /// In this term.
+        /// The term in which the role changed.
         term: Term,
     },
-    /// The replica moved to another term.
+    /// The replica advanced to a later term.
     TermChanged {
         /// The new term.
         term: Term,
     },
-    /// The replica learned of another leader, or no longer knows a leader.
+    /// The replica learned of a new leader, or no longer knows who the leader is.
     LeaderChanged {
         /// The new leader, if known.
         leader: Option<NodeId>,
-        /// In this term.
+        /// The replica's current term.
         term: Term,
     },
     /// The replica voted. The vote is sent only once it is durable.
     VoteCast {
         /// The candidate.
         candidate: NodeId,
-        /// In this term.
+        /// The term of the vote.
         term: Term,
     },
-    /// More of the log is committed.
+    /// The commit index advanced.
     CommitAdvanced {
         /// The new commit index.
         commit_index: LogIndex,
     },
-    /// Entries that conflicted with the leader's were dropped.
+    /// Entries that conflicted with the leader's log were removed.
     LogTruncated {
-        /// The first dropped index.
+        /// The index of the first removed entry.
         from: LogIndex,
     },
-    /// The configuration in force changed. [`Raft::configuration`](crate::Raft::configuration)
+    /// The active configuration changed. [`Raft::configuration`](crate::Raft::configuration)
     /// returns the new one.
     ConfigurationChanged {
-        /// Its entry, or the snapshot that brought it.
+        /// The index of the entry or snapshot that contains the configuration.
         index: LogIndex,
     },
     /// A leader changed a peer's replication state.
@@ -59,45 +59,49 @@ pub enum Event {
         /// The peer's new state.
         state: PeerState,
     },
-    /// The replica went to sleep because the group is idle.
+    /// The replica quiesced because the group is idle.
     Quiesced {
-        /// In this term.
+        /// The replica's current term.
         term: Term,
     },
-    /// The replica woke up.
+    /// The replica is no longer quiesced.
     Woke {
-        /// In this term.
+        /// The replica's current term.
         term: Term,
     },
-    /// Entries that were stored cannot be read any more. Peers are asked for them.
+    /// Stored entries can no longer be read. The replica requests them from its peers.
     EntriesDamaged {
-        /// The first one.
+        /// The index of the first unreadable entry.
         from: LogIndex,
-        /// The last one.
+        /// The index of the last unreadable entry.
         up_to: LogIndex,
     },
-    /// Every peer was asked for the missing entries, and none sent them: they may be compacted
-    /// there. If the host's state machine holds them durably, the host can compact this log past
+    /// The replica requested the missing entries from every peer, and none sent them. The peers may
+    /// have compacted them.
+    ///
+    /// If the state machine has durably applied these entries, the host can compact the log past
     /// them. The event repeats while the repair is stalled.
     RepairStalled,
-    /// All missing entries are back, and durable.
+    /// All missing entries have been recovered and are durable.
     Repaired,
-    /// A snapshot replaced the state, and also the log unless that contained the snapshot's
-    /// position.
+    /// A snapshot replaced the state machine's state. The log was discarded too, unless it
+    /// contained the snapshot's last entry.
     SnapshotInstalled {
-        /// What it covers.
+        /// The snapshot's position in the log.
         snapshot: SnapshotMeta,
         /// Whether the log was kept.
         log_kept: bool,
     },
-    /// A peer lacks an entry that it has acknowledged to this leader. The event repeats with each
-    /// heartbeat. A peer with a damaged log repairs itself. Any other peer has an empty disk or an
-    /// old copy of it, and never catches up: its host calls
+    /// A peer is missing an entry that it previously acknowledged to this leader. The event repeats
+    /// with each heartbeat.
+    ///
+    /// A peer whose log is corrupt repairs itself. Otherwise the peer was started with an empty
+    /// disk or an old copy of its disk, and will never catch up. The peer's host should then call
     /// [`Raft::check_rollback`](crate::Raft::check_rollback).
     PeerLostEntries {
         /// The peer.
         peer: NodeId,
-        /// The entry.
+        /// The term and index of the entry that the peer acknowledged.
         acknowledged: Version,
     },
 }

@@ -14,20 +14,20 @@ use super::event::Event;
 use super::message::Message;
 use super::recovery::Recovery;
 
-/// The host's id for a proposal; the machine only hands it back.
+/// Identifies a proposal. The host chooses it, and the replica only echoes it in outputs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ProposalId(pub u64);
 
-/// The host's id for a read; the machine only hands it back.
+/// Identifies a read. The host chooses it, and the replica only echoes it in outputs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ReadId(pub u64);
 
-/// The id of one write. Numbers grow by one from 1; the term is the replica's when it was issued.
+/// Identifies a [`Persist`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct WriteId {
-    /// The write's number. It is the first field, so that ids are ordered by it.
+    /// The write's sequence number, starting at 1. Ids are ordered by this field first.
     pub number: u64,
-    /// The term it was issued in.
+    /// The replica's term when it issued the write.
     pub term: Term,
 }
 
@@ -39,10 +39,10 @@ pub enum ReadMode {
     /// Uses the leader's lease if it is valid (dissertation §6.4.1), and a round of heartbeats
     /// otherwise.
     Lease,
-    /// Reads at this replica. If it is not the leader, it asks the leader for the read index
-    /// (dissertation §6.4).
+    /// Serves the read on this replica. If it is not the leader, it requests the read index from
+    /// the leader (dissertation §6.4).
     Follower {
-        /// Whether the leader's lease is enough.
+        /// Whether the leader may rely on its lease instead of a round of heartbeats.
         lease: bool,
     },
 }
@@ -50,232 +50,255 @@ pub enum ReadMode {
 /// The consumer of entries that are read back from the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Reader {
-    /// The state machine here.
+    /// The local state machine.
     Apply,
     /// A peer that is far behind.
     Peer(NodeId),
-    /// A peer that lost entries.
+    /// A peer that is repairing its log after losing entries.
     Repair(NodeId),
 }
 
-/// Why a proposal or a read was refused. Nothing of it was kept.
+/// The reason why a proposal, membership change, leadership transfer or read was rejected. The
+/// replica does not keep the request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Refusal {
-    /// This replica does not lead, or ceased to before it could answer.
+    /// This replica is not the leader, or lost its leadership before it could respond. For a
+    /// follower read: no leader is known, or the leader changed.
     NotLeader,
-    /// Too many bytes wait for commitment.
+    /// The uncommitted commands would exceed
+    /// [`Config::uncommitted_bytes_max`](crate::Config::uncommitted_bytes_max).
     Overloaded,
-    /// The leader has not committed an entry of its own term yet, so it cannot change the members.
+    /// The leader cannot change the membership until it has committed an entry in its own term.
     TermNotCommitted,
     /// This replica is a witness and holds no data.
     Witness,
-    /// An earlier change is not committed yet, or its joint configuration is still in force.
+    /// An earlier membership change is not committed yet, or its joint configuration is still
+    /// active.
     ChangeUnderWay,
-    /// The change would leave the configuration as it is.
+    /// The membership change would have no effect.
     VoidChange,
-    /// The leader is handing over, or is about to step down because it is no longer a voter.
+    /// The leader is transferring its leadership, or is about to step down because it is no longer
+    /// a voter.
     Transferring,
-    /// The target of the transfer is not a voter that can lead, or leads already.
+    /// The target of the transfer is not a voter, is a witness, or is already the leader.
     BadTarget,
-    /// The target did not take over in time: this replica still leads.
+    /// The target did not take over in time. This replica is still the leader.
     TransferTimedOut,
-    /// The change is invalid.
+    /// The membership change is invalid.
     BadChange(ConfigurationFault),
 }
 
-/// Something happened to the replica.
+/// An input that the host passes to [`Raft::handle_input`](crate::Raft::handle_input).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Input {
-    /// A peer's message arrived.
+    /// A message arrived from a peer.
     Receive {
-        /// The sender, as the transport proved.
+        /// The sender, as authenticated by the transport.
         from: NodeId,
-        /// Its content.
+        /// The message.
         message: Message,
     },
-    /// Append a command. Answered by [`Output::Appended`] or [`Output::Dropped`].
+    /// Proposes a command. The replica responds with [`Output::Appended`] or [`Output::Dropped`].
     Propose {
-        /// The id that the answer carries.
+        /// The id to echo in the response.
         proposal: ProposalId,
         /// The command.
         command: Bytes,
     },
-    /// Change the members of the group. Answered by [`Output::Appended`] or [`Output::Dropped`].
-    /// The change is complete when the configuration at that (term, index) is applied. If the
-    /// leader leaves a joint configuration by itself, the change is complete when the next
-    /// configuration is applied.
+    /// Proposes a membership change. The replica responds with [`Output::Appended`] or
+    /// [`Output::Dropped`].
+    ///
+    /// The change is complete when the entry at the reported term and index is applied. If that
+    /// entry is a joint configuration that the leader leaves automatically, the change is complete
+    /// when the next configuration is applied.
     ChangeMembership {
-        /// The id that the answer carries.
+        /// The id to echo in the response.
         proposal: ProposalId,
         /// What to change.
         change: MembershipChange,
     },
-    /// Hand the leadership over. Answered by [`Output::Transferred`] or [`Output::Dropped`]; until
-    /// then proposals are refused and leases do not hold (dissertation §3.10).
+    /// Transfers the leadership to another voter (dissertation §3.10). The replica responds with
+    /// [`Output::Transferred`] or [`Output::Dropped`]. Until then it rejects proposals and does not
+    /// use its lease.
     Transfer {
-        /// The id that the answer carries.
+        /// The id to echo in the response.
         proposal: ProposalId,
-        /// To this voter.
+        /// The voter that should become the leader.
         to: NodeId,
     },
-    /// Request the read index for a linearizable read. Answered by [`Output::ReadReady`] or
-    /// [`Output::ReadRefused`].
+    /// Requests the read index for a linearizable read. The replica responds with
+    /// [`Output::ReadReady`] or [`Output::ReadRefused`].
     Read {
-        /// The id that the answer carries.
+        /// The id to echo in the response.
         read: ReadId,
         /// How the read is made linearizable.
         mode: ReadMode,
     },
-    /// The write survives any crash from now on. Report each write, in any order: a write counts
-    /// once all earlier ones are reported, too.
+    /// Reports that an [`Output::Persist`] is durable, so that it will survive any crash.
+    ///
+    /// Every write must be reported. Reports may arrive in any order, but a write counts as durable
+    /// only once all earlier writes have been reported too.
     Durable(WriteId),
-    /// The state machine holds everything up to here.
+    /// Reports that the state machine has applied all entries up to and including this index.
     Applied(LogIndex),
-    /// An [`Output::FetchEntries`] was done.
+    /// The response to an [`Output::FetchEntries`].
     EntriesFetched {
         /// Copied from the request.
         reader: Reader,
         /// Copied from the request.
         from: LogIndex,
-        /// One or more consecutive entries of the log, starting at `from`. `None` if they cannot be
-        /// read.
+        /// One or more consecutive entries starting at `from`, or `None` if they cannot be read.
         entries: Option<Entries>,
     },
-    /// Durable entries cannot be read back from the log any more. They are written again, from
-    /// memory or from what peers send.
+    /// Reports that durable entries can no longer be read from the log. The replica rewrites them,
+    /// using copies from its memory or from its peers.
     Damaged(IndexRange),
-    /// Forget entries at or below this index, which is not above the last `Applied`.
+    /// Discards the entries up to and including this index, which must not exceed the last index
+    /// reported in [`Input::Applied`].
     Compact(LogIndex),
-    /// An [`Output::ExportSnapshot`] was done; `None`: it failed.
+    /// Reports the result of an [`Output::ExportSnapshot`].
     SnapshotExported {
         /// The peer that needs the snapshot.
         to: NodeId,
-        /// What the export covers.
+        /// The position of the exported snapshot, or `None` if the export failed.
         snapshot: Option<SnapshotMeta>,
     },
-    /// The exported snapshot reached the peer in full (`ok`), or its transfer failed.
+    /// Reports that the transfer of an exported snapshot has completed or failed.
     SnapshotSent {
         /// The peer.
         to: NodeId,
-        /// Whether the peer's host handed the snapshot to its machine.
+        /// Whether the peer's host received the whole snapshot and passed it to its replica.
         ok: bool,
     },
-    /// A leader's snapshot has arrived in full. If no [`Output::InstallSnapshot`] follows, the host
-    /// discards it.
+    /// Reports that a complete snapshot has arrived from a leader. If no
+    /// [`Output::InstallSnapshot`] follows, the host discards the snapshot.
     SnapshotReceived {
         /// The leader that sent it.
         from: NodeId,
-        /// The term it sent it in.
+        /// The leader's term when it sent the snapshot.
         term: Term,
-        /// What it covers.
+        /// The snapshot's position in the log.
         snapshot: SnapshotMeta,
     },
-    /// An [`Output::InstallSnapshot`] is done and durable.
+    /// Reports that an [`Output::InstallSnapshot`] is complete and durable.
     SnapshotInstalled {
-        /// What it covers.
+        /// The snapshot's position in the log.
         snapshot: SnapshotMeta,
-        /// The newest configuration that the state in it had applied.
+        /// The latest applied configuration, as stored in the snapshot.
         configuration: Option<Configuration>,
     },
-    /// A peer's connection broke, or its node is considered dead: messages in flight to it are
-    /// lost.
+    /// Reports that the connection to a peer broke, or that its node is considered dead. Messages
+    /// in flight to it are assumed lost.
     Unreachable(NodeId),
-    /// A peer has lost all its data: its earlier acknowledgements no longer count.
+    /// Reports that a peer has lost all its data, so that its earlier acknowledgements no longer
+    /// count.
     PeerForgot(NodeId),
-    /// Wake a sleeping replica: its leader's node was last heard of at `heard` and may be gone, or
-    /// has restarted. Harmless when awake.
+    /// Wakes a quiesced replica because its leader's node has restarted or may have failed. Has no
+    /// effect if the replica is not quiesced.
     Wake {
-        /// When the leader's node was last heard of.
+        /// When the host last heard from the leader's node.
         heard: Mono,
     },
-    /// The host's clock went back, or may have stopped: the leader's lease ends. The replica itself
-    /// detects jumps that are visible in the times of its inputs.
+    /// Reports that the host's clock went backwards or may have stopped, which invalidates the
+    /// leader's lease. The replica detects jumps by itself if they show in the `now` of its inputs.
     ClockJumped,
-    /// The time of [`Raft::poll_timeout`](crate::Raft::poll_timeout) came. Harmless when early.
+    /// The deadline from [`Raft::poll_timeout`](crate::Raft::poll_timeout) has passed. It is safe
+    /// to pass this input early.
     Timeout,
-    /// An operator declares a majority of the voters permanently lost, and asks this replica to
-    /// lead without them. Entries that no survivor holds are lost, even if they were acknowledged.
-    /// The replica leads soon, unless it hears of a later term.
+    /// Forces this replica to become the leader without a majority, after an operator has declared
+    /// a majority of the voters permanently lost.
+    ///
+    /// Entries that no surviving replica holds are lost, even if they were acknowledged. The
+    /// replica becomes the leader shortly afterwards, unless it learns of a later term.
     Recover(Recovery),
 }
 
-/// Something the host must do.
+/// An action or notification for the host, returned by
+/// [`Raft::poll_output`](crate::Raft::poll_output).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Output {
-    /// Make this durable, after all earlier writes, and report it by [`Input::Durable`].
+    /// Write this to the log after all earlier writes, and report [`Input::Durable`] once it is
+    /// durable.
     Persist(Persist),
-    /// Send a message. Losing it is allowed.
+    /// Send a message to a peer. The protocol tolerates message loss.
     Send {
         /// The recipient.
         to: NodeId,
         /// The message.
         message: Message,
     },
-    /// Apply these entries, in order, after all earlier ones. Committed and locally durable.
+    /// Apply these entries to the state machine, in order and after all earlier ones. They are
+    /// committed and locally durable.
     Apply {
-        /// Consecutive entries, the first one after the last one applied.
+        /// Consecutive entries that continue from the last one applied.
         entries: Entries,
     },
-    /// Read durable entries back from the log. Answered by [`Input::EntriesFetched`], once.
+    /// Read durable entries from the log, and respond with exactly one [`Input::EntriesFetched`].
     FetchEntries {
-        /// The consumer of the entries. The answer carries it back.
+        /// The consumer of the entries. Copy it into the response.
         reader: Reader,
-        /// The first one.
+        /// The index of the first entry to read.
         from: LogIndex,
-        /// The last one wanted.
+        /// The index of the last entry to read, inclusive.
         up_to: LogIndex,
         /// Stop after this many bytes of entries, but always read at least one entry.
         bytes_max: u64,
     },
-    /// A proposal was appended to the log here. It has taken effect once this (term, index) is
-    /// applied, and is lost if an entry of another term is applied at that index.
+    /// A proposal was appended to the local log, but is not necessarily committed. It takes effect
+    /// when the entry with this term and index is applied. It is lost if an entry from another term
+    /// is applied at that index.
     Appended {
         /// The proposal's id.
         proposal: ProposalId,
         /// The term and index of its entry.
         version: Version,
     },
-    /// A proposal was not appended and never will be.
+    /// A proposal was not appended and never will be, or a leadership transfer failed.
     Dropped {
         /// The proposal's id.
         proposal: ProposalId,
-        /// Why.
+        /// The reason.
         reason: Refusal,
         /// The leader, as far as this replica knows.
         leader: Option<NodeId>,
     },
-    /// This replica no longer leads: the target leads or is about to, or a third replica leads.
+    /// A leadership transfer has ended, and this replica is no longer the leader. The target is the
+    /// leader or is about to be, unless another replica was elected.
     Transferred {
-        /// Which transfer.
+        /// The id from [`Input::Transfer`].
         proposal: ProposalId,
     },
-    /// Serve the read from any state at or after this index.
+    /// Serve the read once the state machine has applied at least this index.
     ReadReady {
         /// The read's id.
         read: ReadId,
-        /// The state machine must have applied this.
+        /// The read index.
         index: LogIndex,
     },
-    /// The read cannot be served here.
+    /// This replica cannot serve the read.
     ReadRefused {
         /// The read's id.
         read: ReadId,
-        /// Why.
+        /// The reason.
         reason: Refusal,
         /// The leader, as far as this replica knows.
         leader: Option<NodeId>,
     },
-    /// Export a snapshot of the state machine and stream it to the peer. A witness
-    /// ([`Raft::configuration`](crate::Raft::configuration)) gets one without data. Answered by
-    /// [`Input::SnapshotExported`], then [`Input::SnapshotSent`].
+    /// Export a snapshot of the state machine and stream it to the peer. Respond with
+    /// [`Input::SnapshotExported`], and then with [`Input::SnapshotSent`].
+    ///
+    /// If the peer is a witness (see [`Raft::configuration`](crate::Raft::configuration)), send a
+    /// snapshot without data.
     ExportSnapshot {
         /// The peer.
         to: NodeId,
     },
-    /// Install the snapshot that was received, after all entries handed out before. Answered by
-    /// [`Input::SnapshotInstalled`], or with [`Raft::abandon_install`](crate::Raft::abandon_install);
-    /// no entry is handed out until then.
+    /// Install the received snapshot, after applying all entries from earlier outputs.
+    ///
+    /// Respond with [`Input::SnapshotInstalled`], or call
+    /// [`Raft::abandon_install`](crate::Raft::abandon_install). The replica emits no
+    /// [`Output::Apply`] until then.
     InstallSnapshot {
         /// The snapshot's position.
         snapshot: SnapshotMeta,
@@ -284,18 +307,20 @@ pub enum Output {
     Event(Event),
 }
 
-/// One atomic write to the log. Its parts take effect in the order of the fields.
+/// An atomic write to the log. Its parts take effect in the order of the fields.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Persist {
     /// The id to report in [`Input::Durable`].
     pub write: WriteId,
-    /// Replaces the stored hard state.
+    /// If set, replaces the stored hard state.
     pub hard_state: Option<HardState>,
-    /// A snapshot replaced the log: all stored entries are void, and the log continues after this
-    /// position.
+    /// If set, a snapshot has replaced the log: discard all stored entries, and continue the log
+    /// after this position.
     pub reset: Option<SnapshotMeta>,
-    /// Consecutive entries. They replace all stored entries from the first one's index on.
+    /// Consecutive entries to append. They replace any stored entries at or after the index of the
+    /// first one.
     pub entries: Entries,
-    /// Damaged entries to store again at their old indexes. Later entries stay.
+    /// Replacements for corrupt entries, to be stored at their original indexes. Unlike `entries`,
+    /// they do not truncate the log.
     pub rewrites: Entries,
 }

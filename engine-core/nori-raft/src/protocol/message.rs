@@ -11,100 +11,107 @@ use serde::{Deserialize, Serialize};
 use super::entries::Entries;
 use super::entry::IndexRange;
 
-/// One message; the host adds the sender.
+/// A message between replicas. It does not identify its sender: the host supplies that in
+/// [`Input::Receive`](crate::Input::Receive).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Message {
     /// The sender's current term.
     pub term: Term,
-    /// Its content.
+    /// The message's content.
     pub body: Body,
 }
 
 /// The content of a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Body {
-    /// "Would you vote for me in `campaign`?" Changes nothing at the receiver (dissertation §9.6).
+    /// Asks whether the receiver would vote for the sender in the term `campaign`. It does not
+    /// change the receiver's state (dissertation §9.6).
     PreVote {
         /// The term that the sender would campaign in: its own plus one.
         campaign: Term,
-        /// End of the sender's log.
+        /// The term and index of the sender's last entry.
         last: Version,
     },
-    /// The answer.
+    /// The response to [`PreVote`](Self::PreVote).
     PreVoteReply {
         /// Copied from the request.
         campaign: Term,
         /// Whether the sender would grant its vote.
         granted: bool,
     },
-    /// `RequestVote` of Raft §5.2, in the message's term.
+    /// Requests a vote in the message's term (`RequestVote` in Raft §5.2).
     Vote {
-        /// End of the candidate's log.
+        /// The term and index of the candidate's last entry.
         last: Version,
     },
-    /// The answer.
+    /// The response to [`Vote`](Self::Vote) or [`TransferVote`](Self::TransferVote).
     VoteReply {
-        /// Whether the candidate gets the vote, which is durable before this is sent.
+        /// Whether the vote was granted. A vote is durable before this response is sent.
         granted: bool,
     },
-    /// `AppendEntries` of Raft §5.3. Without entries it is a heartbeat or a probe.
+    /// Replicates entries (`AppendEntries` in Raft §5.3). Without entries, it is a heartbeat or a
+    /// probe.
     Append(Append),
-    /// The answer.
+    /// The response to [`Append`](Self::Append).
     AppendReply(AppendReply),
-    /// A heartbeat that asks the follower to stop its election timer and sleep. Answered like a
-    /// heartbeat, and also by [`QuiesceReply`](Self::QuiesceReply) if the follower agrees.
+    /// A heartbeat that asks the follower to stop its election timer and quiesce. The follower
+    /// responds as to any heartbeat, and also sends [`QuiesceReply`](Self::QuiesceReply) if it
+    /// agrees.
     Quiesce(Quiesce),
-    /// The sender agrees, and sleeps until a message wakes it.
+    /// The sender has quiesced, and stays so until a message wakes it.
     QuiesceReply {
         /// The heartbeat round of the request.
         round: u64,
     },
-    /// The leader hands over: campaign at once, without a pre-vote (dissertation §3.10).
+    /// Tells the target of a leadership transfer to campaign immediately, without a pre-vote
+    /// (dissertation §3.10).
     TimeoutNow {
-        /// The leader's newest round. A receiver that has heard a later one ignores this message,
-        /// because the leader has given up the transfer.
+        /// The leader's latest heartbeat round. A receiver that has seen a later round ignores this
+        /// message, because the leader has abandoned the transfer.
         round: u64,
     },
-    /// `RequestVote` of a candidate that its leader told to campaign. A voter considers it even if
-    /// it hears from a leader (dissertation §4.2.3, last paragraph), unless it has heard a later
-    /// round. Answered like a vote request.
+    /// A vote request from the target of a leadership transfer. A voter considers it even if it has
+    /// recently heard from a leader (dissertation §4.2.3, last paragraph), unless it has seen a
+    /// later heartbeat round. The response is a [`VoteReply`](Self::VoteReply).
     TransferVote {
-        /// End of the candidate's log.
+        /// The term and index of the candidate's last entry.
         last: Version,
         /// The round in which the leader told the candidate to campaign.
         round: u64,
     },
     /// Asks the leader for a read index (dissertation §6.4).
     ReadIndex(ReadIndex),
-    /// The leader's answer.
+    /// The leader's response to [`ReadIndex`](Self::ReadIndex).
     ReadIndexReply {
-        /// The request that this answers.
+        /// The request that this responds to.
         question: ReadIndex,
         /// The read index: the reads may be served once it is applied.
         index: LogIndex,
     },
-    /// The sender lost these entries of its log and asks for them.
+    /// Requests entries that the sender has lost from its log.
     FetchEntries(IndexRange),
-    /// The answer, as far as the log reaches.
+    /// The response to [`FetchEntries`](Self::FetchEntries). It may contain only a prefix of the
+    /// requested range.
     Entries(LogPiece),
 }
 
 /// A follower's request to the leader for a read index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReadIndex {
-    /// Chosen at random when the requesting replica starts, so that it ignores answers to requests
-    /// from before a restart.
+    /// Chosen at random when the requesting replica starts, so that it can ignore responses to
+    /// requests that it sent before a restart.
     pub nonce: u64,
-    /// The request's number. An answer serves every read that arrived before the request was sent.
+    /// The request's sequence number. The response is valid for every read that arrived before the
+    /// request was sent.
     pub number: u64,
-    /// Whether the leader's lease is enough.
+    /// Whether the leader may rely on its lease instead of a round of heartbeats.
     pub lease: bool,
 }
 
-/// Entries for a replica that lost them.
+/// Entries sent to a replica that is repairing its log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LogPiece {
-    /// The entry before the first one here.
+    /// The term and index of the entry that precedes `entries`.
     pub prev: Version,
     /// Consecutive entries of the sender's durable log.
     pub entries: Entries,
@@ -112,33 +119,36 @@ pub struct LogPiece {
     pub commit_index: LogIndex,
 }
 
-/// A stretch of the leader's log.
+/// A leader's request to append entries to a follower's log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Append {
-    /// The entry before the first one here; (0, 0) is before the log and matches every log.
+    /// The term and index of the entry that precedes `entries`. (0, 0) stands for the start of the
+    /// log, and matches every log.
     pub prev: Version,
     /// Consecutive entries after `prev`.
     pub entries: Entries,
     /// The leader's commit index.
     pub commit_index: LogIndex,
-    /// The leader's newest round of heartbeats when this was sent; counts from 1 in each term.
+    /// The leader's latest heartbeat round when it sent this message. Rounds start at 1 in each
+    /// term.
     pub round: u64,
 }
 
-/// A leader's heartbeat that asks to sleep.
+/// A heartbeat with which a leader asks a follower to quiesce.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Quiesce {
-    /// The end of the leader's log. The whole log is committed and stored on every peer.
+    /// The term and index of the leader's last entry. The whole log is committed and stored on
+    /// every peer.
     pub at: Version,
     /// The number of this heartbeat round.
     pub round: u64,
 }
 
-/// A follower's answer to an [`Append`].
+/// A follower's response to an [`Append`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AppendReply {
-    /// The heartbeat round of the append that this answers. It proves that the sender still
-    /// followed the leader after that round began.
+    /// The heartbeat round of the request. It proves that the sender still followed the leader
+    /// after that round began.
     pub round: u64,
     /// The result.
     pub outcome: AppendOutcome,
@@ -149,22 +159,22 @@ pub struct AppendReply {
 pub enum AppendOutcome {
     /// The follower's log matches the leader's.
     Accepted {
-        /// Up to here it matches *and is durable*.
+        /// The index up to which the log matches *and is durable*.
         match_index: LogIndex,
-        /// Up to here it matches, durable or not.
+        /// The index up to which the log matches, including entries that are not durable yet.
         received_index: LogIndex,
         /// The last index of the snapshot that the follower is installing.
         installing: Option<LogIndex>,
     },
-    /// `prev` is not in the log.
+    /// The follower's log does not contain [`Append::prev`].
     Rejected {
-        /// Index of that `prev`.
+        /// The index of the rejected `prev`.
         prev_index: LogIndex,
         /// The follower's last entry at or below `prev_index` whose term is not above `prev`'s. The
         /// leader can skip all conflicting entries at once (Raft §5.3, last paragraph).
         hint: Version,
     },
-    /// The sender of the append leads a term that is over.
+    /// The request came from the leader of an earlier term.
     Outdated,
 }
 

@@ -9,14 +9,15 @@ use norikv_types::{LogIndex, NodeId};
 #[cfg(feature = "mutants")]
 use super::mutants;
 
-/// A majority of these voters.
+/// A quorum that consists of a majority of the given voters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MajorityQuorum<'a>(pub &'a [NodeId]);
 
-/// A majority of both sets; the second one is empty unless the configuration is joint.
+/// A quorum that requires a majority of each of two sets of voters. `outgoing` is empty unless the
+/// configuration is joint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct JointQuorum<'a> {
-    /// The voters after the change, or the only ones.
+    /// The voters after the change, or all voters if the configuration is not joint.
     pub incoming: MajorityQuorum<'a>,
     /// The voters before the change.
     pub outgoing: MajorityQuorum<'a>,
@@ -25,16 +26,17 @@ pub struct JointQuorum<'a> {
 /// The result of a vote.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum VoteResult {
-    /// Neither side has a majority yet.
+    /// The outcome depends on votes that have not been cast yet.
     Pending,
-    /// No majority can be reached any more.
+    /// Too many voters have rejected the request for a majority to be reached.
     Lost,
-    /// A majority said yes.
+    /// A majority has granted its vote.
     Won,
 }
 
 impl MajorityQuorum<'_> {
-    /// The highest index that a majority has reached; `u64::MAX` for an empty set.
+    /// The highest index that a majority has acknowledged, or `u64::MAX` if there are no voters.
+    /// `acked` returns the index that a voter has acknowledged.
     #[must_use]
     pub fn committed_index(self, acked: impl Fn(NodeId) -> Option<LogIndex>) -> LogIndex {
         LogIndex(self.reached(|voter| acked(voter).map_or(0, |index| index.0)))
@@ -92,13 +94,14 @@ impl MajorityQuorum<'_> {
 }
 
 impl JointQuorum<'_> {
-    /// The highest index that both majorities have reached.
+    /// The highest index that a majority of each set has acknowledged.
     #[must_use]
     pub fn committed_index(self, acked: impl Fn(NodeId) -> Option<LogIndex>) -> LogIndex {
         LogIndex(self.reached(|voter| acked(voter).map_or(0, |index| index.0)))
     }
 
-    /// The result of the votes cast so far: won if both majorities are won, lost if one is lost.
+    /// The result of the votes cast so far. The vote is won if it is won in both sets, and lost if
+    /// it is lost in either.
     #[must_use]
     pub fn vote_result(self, vote: impl Fn(NodeId) -> Option<bool>) -> VoteResult {
         let incoming = self.incoming.vote_result(&vote);

@@ -13,9 +13,9 @@ use super::configuration::Configuration;
 pub enum Role {
     /// Replicates the leader's log.
     Follower,
-    /// Asks whether a campaign could succeed.
+    /// Requests pre-votes to find out whether it could win an election.
     PreCandidate,
-    /// Asks for votes.
+    /// Requests votes to become the leader.
     Candidate,
     /// Accepts proposals and replicates its log to the group.
     Leader,
@@ -25,46 +25,46 @@ pub enum Role {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PeerState {
-    /// Looks for the place where the logs agree, one message at a time.
+    /// The leader is searching for the last index at which the logs match, one message at a time.
     Probe,
-    /// Streams entries without waiting.
+    /// The leader streams entries without waiting for each acknowledgement.
     Replicate,
-    /// Waits for a snapshot to arrive there.
+    /// The leader is waiting for the peer to receive a snapshot.
     Snapshot,
 }
 
 /// A replica's role, term, indexes and peers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Status {
-    /// The replica.
+    /// The replica's node id.
     pub id: NodeId,
-    /// Its role.
+    /// The current role.
     pub role: Role,
-    /// Its term.
+    /// The current term.
     pub term: Term,
-    /// The node that it voted for in that term.
+    /// The node that the replica voted for in `term`.
     pub voted_for: Option<NodeId>,
-    /// The leader of that term, where known.
+    /// The leader of `term`, if known.
     pub leader: Option<NodeId>,
-    /// The members of the group, where known.
+    /// The members of the group, if known.
     pub configuration: Option<Configuration>,
     /// The log starts after this position.
     pub log_start: Version,
     /// The log's last entry.
     pub last: Version,
-    /// Up to here the log survives a crash.
+    /// The index of the last durable entry.
     pub durable_index: LogIndex,
-    /// Up to here it is committed.
+    /// The index of the last entry that is known to be committed.
     pub commit_index: LogIndex,
-    /// The term of the entry at `commit_index`, or 0 if it is unknown because the log is damaged.
+    /// The term of the entry at `commit_index`, or 0 if it is unknown because the log is corrupt.
     pub commit_term: Term,
-    /// Up to here entries were handed out for application.
+    /// The index of the last entry that was passed to the host to be applied.
     pub handed_out_index: LogIndex,
-    /// Up to here the host has applied.
+    /// The index of the last entry that the host has reported as applied.
     pub applied_index: LogIndex,
-    /// When a leader's lease ends, if it has one.
+    /// When the lease expires, if this replica is the leader and holds one.
     pub lease_until: Option<Mono>,
-    /// A leader's view of its peers, by id.
+    /// The leader's view of its peers, sorted by id. Empty on other replicas.
     pub peers: Vec<PeerStatus>,
 }
 
@@ -75,11 +75,11 @@ pub struct PeerStatus {
     pub id: NodeId,
     /// The peer's replication state.
     pub state: PeerState,
-    /// Up to here its log matches the leader's and is durable.
+    /// The index up to which the peer's log matches the leader's and is durable.
     pub match_index: LogIndex,
-    /// The next entry to send to it.
+    /// The index of the next entry to send to the peer.
     pub next_index: LogIndex,
-    /// When it last answered, or when the leader was elected or woke.
+    /// When the peer last responded, or when the leader was elected or left quiescence.
     pub last_contact: Mono,
 }
 
@@ -87,10 +87,11 @@ pub struct PeerStatus {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ElectionStatus {
-    /// When the timer started, and when it expires. A leader and a sleeping replica have none.
+    /// When the election timer started, and when it expires. `None` if no timer is running, as on a
+    /// leader or a quiesced replica.
     pub timer: Option<(Mono, Mono)>,
     /// The voters that have granted their vote or pre-vote.
     pub granted: Vec<NodeId>,
-    /// The voters that have refused it.
+    /// The voters that have rejected the request.
     pub refused: Vec<NodeId>,
 }

@@ -22,7 +22,8 @@ use crate::protocol::{Config, Configuration, HardState, Restored, SnapshotMeta};
 use crate::reads::LeaderReads;
 use crate::replication::{FollowerState, Replication};
 
-/// The settings and the usual configuration, shared by all replicas of one host.
+/// The settings and the most common configuration, shared by all [`Replica`](crate::Replica)s of a
+/// host.
 #[derive(Debug)]
 pub struct Common {
     /// The settings; founders, priority and seed are each replica's own.
@@ -32,8 +33,8 @@ pub struct Common {
 }
 
 impl Common {
-    /// What replicas share. Groups with another configuration than `configuration` only take more
-    /// memory.
+    /// Creates the shared state. A group may have a configuration other than `configuration`; its
+    /// replica then only uses more memory.
     #[must_use]
     pub fn new(settings: Config, configuration: Configuration) -> Arc<Self> {
         let founders = Default::default();

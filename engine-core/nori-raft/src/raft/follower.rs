@@ -62,9 +62,10 @@ impl Raft {
         self.acknowledge(round, has_entries);
     }
 
-    /// Takes the commit index of the leader of `term`, which the host has learnt outside of Raft's
-    /// messages. A follower otherwise learns it with the next append or heartbeat. Returns whether
-    /// this has committed anything; then there are outputs.
+    /// Passes in the commit index of the leader of `term`, if the host has learned it outside of
+    /// Raft's messages. A follower otherwise learns it from the next append or heartbeat.
+    ///
+    /// Returns whether the commit index advanced, in which case there are outputs to drain.
     pub fn learn_commit(&mut self, term: Term, commit_index: LogIndex) -> bool {
         let follows = term == self.term && matches!(self.role, RoleState::Follower);
         let committed = self.follower.committable_index(commit_index);

@@ -10,7 +10,8 @@ use crate::protocol::{Append, Output};
 use crate::replication::SendWindow;
 
 impl Raft {
-    /// Like [`poll_output`](Self::poll_output), but streams entries only as far as `window` allows.
+    /// Like [`poll_output`](Self::poll_output), but sends entries to peers only while `window`
+    /// admits them.
     #[inline]
     pub fn poll_output_within(&mut self, window: &mut dyn SendWindow) -> Option<Output> {
         if self.outbox.is_empty() && (self.dirty || self.is_quiescent()) {
@@ -19,13 +20,15 @@ impl Raft {
         self.outbox.pop()
     }
 
-    /// Makes the next drain ask its window again.
+    /// Makes the next drain of [`poll_output_within`](Self::poll_output_within) consult the
+    /// [`SendWindow`] again. Call it when a window that denied an append has capacity again.
     pub const fn resume_sending(&mut self) {
         self.dirty = true;
     }
 
-    /// Reports that the host did not run for `delay` before `now`. That time does not count as silence
-    /// of the peers. It only postpones campaigns and check-quorum, on which no lease depends.
+    /// Reports that the host was paused for `delay` before `now`, so that this time does not count
+    /// against its peers' timeouts. This only postpones elections and check-quorum. Leases do not
+    /// depend on either.
     pub fn excuse_delay(&mut self, now: Mono, delay: Duration) {
         self.timer.excuse(delay);
         if let RoleState::Leader(leader) = &mut self.role {
@@ -33,8 +36,8 @@ impl Raft {
         }
     }
 
-    /// Reports that the heartbeats of `peer` may merely be delayed `until` then. Before that time, its
-    /// silence causes neither a campaign nor a leader to step down.
+    /// Reports that heartbeats from `peer` may be delayed up to the time `until`. Before then, not
+    /// hearing from `peer` neither starts an election nor makes a leader step down.
     pub fn tolerate_silence(&mut self, peer: NodeId, until: Mono) {
         if let RoleState::Leader(leader) = &mut self.role {
             leader
@@ -45,7 +48,8 @@ impl Raft {
         }
     }
 
-    /// The bytes that this replica uses of the [`SendWindow`] to `peer`; 0 unless it leads.
+    /// The number of bytes that this replica occupies in the [`SendWindow`] for `peer`, or 0 if it
+    /// is not the leader.
     #[must_use]
     pub fn inflight_bytes(&self, peer: NodeId) -> u64 {
         match &self.role {
@@ -54,8 +58,11 @@ impl Raft {
         }
     }
 
-    /// Whether an `append` that was just polled asks `peer` if earlier entries have arrived. It looks
-    /// like a heartbeat. But if it overtakes those entries, they are needlessly sent again.
+    /// Whether `append`, which was just polled, is a probe that checks whether `peer` has received
+    /// earlier entries.
+    ///
+    /// Such a probe looks like a heartbeat, but the transport should keep it in order with the
+    /// entries. If it overtakes them, the leader resends them unnecessarily.
     #[must_use]
     pub fn is_loss_probe(&self, peer: NodeId, append: &Append) -> bool {
         let RoleState::Leader(leader) = &self.role else {

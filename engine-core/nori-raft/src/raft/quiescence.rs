@@ -9,7 +9,8 @@ use super::role::RoleState;
 use crate::protocol::{Body, Event, Quiesce};
 
 impl Raft {
-    /// Whether the replica sleeps: it does nothing until it hears something.
+    /// Whether the replica is quiesced. A quiesced replica runs no timers, and does nothing until
+    /// an input wakes it.
     #[must_use]
     pub const fn is_quiescent(&self) -> bool {
         self.quiescence.is_asleep()

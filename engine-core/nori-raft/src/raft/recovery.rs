@@ -19,7 +19,8 @@ use crate::election::Survivor;
 use crate::protocol::{Outbox, Recovery, RecoveryFault, SnapshotMeta};
 
 impl Raft {
-    /// Whether this replica leads as the only voter, and has applied its whole log.
+    /// Whether [`skip_to`](Self::skip_to) may be called: this replica is the leader and the only
+    /// voter, and has applied its whole log.
     #[must_use]
     pub fn can_skip(&self) -> bool {
         let members = self.membership.current();
@@ -29,16 +30,19 @@ impl Raft {
             && self.applier.applied_index() == self.log.last_index()
     }
 
-    /// Continues the log after `index`, so that a recovered group does not use the indexes of its
-    /// lost entries again. The host has durably made (current term, `index`) the applied position
-    /// of its state. The replica then elects itself again, and its learners need a snapshot.
+    /// Advances the log so that it continues after `index`. This keeps a recovered group from
+    /// reusing the indexes of its lost entries.
+    ///
+    /// The host must first durably record the current term and `index` as the applied position of
+    /// its state machine. The replica then elects itself again, and its learners need a snapshot.
     ///
     /// # Panics
-    /// Unless it [`can_skip`](Self::can_skip), and `index` is above the log's end.
+    /// Panics if [`can_skip`](Self::can_skip) is `false`, or if `index` is not above the last index
+    /// of the log.
     pub fn skip_to(&mut self, index: LogIndex) {
         assert!(
             self.can_skip(),
-            "only a sole voter with nothing to apply skips"
+            "skip_to requires a leader that is the only voter and has applied its whole log"
         );
         let snapshot = SnapshotMeta {
             index,

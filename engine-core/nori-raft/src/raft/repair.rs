@@ -8,23 +8,26 @@ use crate::protocol::{Body, Entries, IndexRange, LogPiece, Payload};
 use crate::repair::{Offer, Verdict, read_piece};
 
 impl Raft {
-    /// Whether the replica has lost entries or votes, and is not repaired yet.
+    /// Whether the replica has lost entries or votes and has not been repaired yet.
     #[must_use]
     pub const fn is_damaged(&self) -> bool {
         self.repair.is_damaged()
     }
 
-    /// Whether the replica may have forgotten its term or its vote. If so, it never answers a
-    /// leader or a candidate again.
+    /// Whether the replica may have lost its term or its vote. Such a replica never responds to a
+    /// leader or a candidate again. It must be erased and rejoin as a learner.
     #[must_use]
     pub fn is_in_doubt(&self) -> bool {
         self.repair.is_in_doubt()
     }
 
-    /// Takes an [`Event::PeerLostEntries`](crate::Event::PeerLostEntries) about this replica from
-    /// the leader of `term`. Returns whether the storage has gone back in time: the entry is
-    /// missing, and no damage explains that. Later votes may be lost too, so the replica is then
-    /// [in doubt](Self::is_in_doubt). A late or repeated call changes nothing.
+    /// Checks whether this replica's storage was rolled back to an earlier state. Call it when the
+    /// leader of `term` emits [`Event::PeerLostEntries`](crate::Event::PeerLostEntries) for this
+    /// replica.
+    ///
+    /// Returns `true` if the `acknowledged` entry is missing and no known corruption explains that.
+    /// Later votes may have been lost too, so [`is_in_doubt`](Self::is_in_doubt) returns `true`
+    /// from then on. A late or repeated call has no effect.
     pub fn check_rollback(&mut self, term: Term, acknowledged: Version) -> bool {
         let lacks =
             acknowledged.index >= self.log.start().index && !self.log.contains(acknowledged);

@@ -19,7 +19,7 @@ impl Raft {
     pub(super) fn snapshot_exported(&mut self, to: NodeId, snapshot: Option<SnapshotMeta>) {
         assert!(
             snapshot.is_none_or(|snapshot| snapshot.index <= self.applier.applied_index()),
-            "an export covers what is applied"
+            "an exported snapshot must not be ahead of the applied index"
         );
         if let RoleState::Leader(leader) = &mut self.role {
             leader.replication.snapshot_exported(to, snapshot);
@@ -56,9 +56,9 @@ impl Raft {
         self.acknowledge(self.follower.round(), false);
     }
 
-    /// Answers an [`Output::InstallSnapshot`](crate::Output::InstallSnapshot) that the host could
-    /// not carry out. Its state must be as it was. The leader sends another snapshot, as after a
-    /// crash.
+    /// Reports that the host could not complete an
+    /// [`Output::InstallSnapshot`](crate::Output::InstallSnapshot). The state machine must be
+    /// unchanged. The leader sends another snapshot, as it would after a crash.
     pub fn abandon_install(&mut self) {
         self.applier.abandon_install();
         self.dirty = true;
@@ -111,7 +111,7 @@ impl Raft {
     pub(super) fn compact(&mut self, index: LogIndex) {
         assert!(
             index <= self.applier.applied_index(),
-            "only what is applied may be forgotten"
+            "cannot compact beyond the applied index"
         );
         self.repair.compact(index);
         self.log.compact(index);

@@ -132,7 +132,7 @@ fn an_early_timeout_does_nothing() {
 }
 
 #[test]
-#[should_panic(expected = "only what is applied")]
+#[should_panic(expected = "cannot compact beyond the applied index")]
 fn compacting_unapplied_entries_panics() {
     let mut raft = build(restored(1, vec![entry(1, 1)])).unwrap();
     raft.handle_input(Mono::ZERO, Input::Compact(LogIndex(1)))
