@@ -9,53 +9,60 @@ use serde::{Deserialize, Serialize};
 use crate::member::check_metadata;
 use crate::{Error, Incarnation};
 
-/// Settings of one member. All members of a cluster should use the same timings.
+/// The settings of one member. All members of a cluster should use the same timings.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Config {
     /// This member's id.
     pub id: NodeId,
-    /// The first incarnation. A node that stored none begins with 0, learns its last incarnation
-    /// from the other members, and continues above it.
+    /// The initial incarnation. A node that has not stored one can start at 0. It then learns its
+    /// last incarnation from the other members, and continues with a higher one.
     pub incarnation: Incarnation,
-    /// The cluster's id; packets of other clusters are dropped.
+    /// The cluster's id. Packets from other clusters are dropped.
     pub cluster: u64,
     /// This member's metadata, at most 128 bytes.
     pub metadata: Bytes,
-    /// The protocol period: one member is probed in each (SWIM §3.1).
+    /// The protocol period. One member is probed per period (SWIM §3.1).
     pub probe_interval: Duration,
     /// How long to wait for an ack before pinging again and asking others to ping. Must be shorter
     /// than `probe_interval`.
     pub probe_timeout: Duration,
-    /// How many others are asked to probe a silent member, k (SWIM §3.1).
+    /// The number of other members that are asked to probe an unresponsive member (k in SWIM §3.1).
     pub indirect_probes: u32,
-    /// Time between packets that carry only gossip. None is sent while there is no news.
+    /// The interval between rounds of dedicated gossip packets. None are sent while there are no
+    /// updates or broadcasts to spread.
     pub gossip_interval: Duration,
     /// The number of members that each round of gossip is sent to.
     pub gossip_fanout: u32,
-    /// λ: a rumour is sent λ·⌈log₂(members + 1)⌉ times.
+    /// The retransmission multiplier λ. Each membership update is sent λ·⌈log₂(members + 1)⌉ times.
     pub retransmit_multiplier: u32,
-    /// The minimum suspicion timeout is this many periods, times log₁₀ of the number of members.
+    /// Scales the minimum suspicion timeout, which is `suspicion_multiplier` · max(1, log₁₀(live
+    /// members)) · `probe_interval`.
     pub suspicion_multiplier: u32,
-    /// Longest suspicion, as a multiple of the shortest.
+    /// The maximum suspicion timeout, as a multiple of the minimum.
     pub suspicion_max_factor: u32,
-    /// Confirmations that shorten a suspicion to its minimum, k (Lifeguard §III), at most 8.
+    /// The number of independent confirmations that reduce a suspicion timeout to its minimum (k in
+    /// Lifeguard §III). At most 8.
     pub suspicion_confirmations: u32,
-    /// Highest local health score (Lifeguard §III), at most 64.
+    /// The maximum local health score (Lifeguard §III). At most 64. See
+    /// [`Swim::health`](crate::Swim::health).
     pub health_max: u32,
-    /// Time between comparisons of the whole table with a random member's.
+    /// The interval at which this node compares its full membership table with that of a random
+    /// live member.
     pub sync_interval: Duration,
-    /// Time between attempts to reach one faulty member, or one seed that never answered.
+    /// The interval between attempts to contact one faulty member and one seed that has never
+    /// responded.
     pub recover_interval: Duration,
-    /// Time between attempts to join while no seed has answered.
+    /// The interval between join attempts until a seed responds.
     pub join_interval: Duration,
-    /// Longest packet, bytes; 400 to 65,507.
+    /// The maximum packet size in bytes, from 400 to 65,507.
     pub packet_bytes_max: u32,
-    /// Seed of all randomness.
+    /// The seed of the random number generator, which makes all random choices.
     pub seed: u64,
 }
 
 impl Config {
-    /// The defaults: a probe a second, suspicion and health as in Lifeguard, packets of 1,100 bytes.
+    /// Returns the default settings: one probe per second, Lifeguard's suspicion and health
+    /// parameters, and packets of up to 1,100 bytes.
     #[must_use]
     pub fn new(id: NodeId, cluster: u64, seed: u64) -> Self {
         Self {

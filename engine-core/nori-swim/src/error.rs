@@ -7,154 +7,158 @@ use serde::{Deserialize, Serialize};
 
 use crate::Incarnation;
 
-/// A refused call. It changed nothing.
+/// The reason why a call failed. The member's state is unchanged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// 0 is never a node.
+    /// A node id is 0, which is not valid.
     #[error("0 is not a valid node id")]
     NodeZero,
-    /// Beyond [`Incarnation::MAX`].
+    /// An incarnation exceeds [`Incarnation::MAX`].
     #[error("incarnation {0} exceeds the maximum")]
     Incarnation(Incarnation),
-    /// Metadata longer than 128 bytes.
+    /// The metadata is longer than 128 bytes.
     #[error("metadata of {got} bytes exceeds the limit of 128")]
     MetadataSize {
-        /// Bytes given.
+        /// The size of the metadata in bytes.
         got: u64,
     },
-    /// An interval outside of 1 ms to 1 h.
+    /// An interval or timeout is shorter than 1 ms or longer than 1 h.
     #[error("the interval must be between 1 ms and 1 h, not {got:?}")]
     Interval {
-        /// The interval given.
+        /// The configured value.
         got: Duration,
     },
-    /// A probe would not time out before its period ends.
+    /// The probe timeout is not shorter than the probe interval.
     #[error(
         "the probe timeout ({timeout:?}) must be shorter than the probe interval ({interval:?})"
     )]
     ProbeTimeout {
-        /// The timeout given.
+        /// The configured probe timeout.
         timeout: Duration,
-        /// The period given.
+        /// The configured probe interval.
         interval: Duration,
     },
-    /// A count or multiplier out of its range.
-    #[error("a count of {got} is out of range; the maximum is {max}")]
+    /// A count or multiplier exceeds its maximum, or is zero where at least 1 is required.
+    #[error("a count or multiplier of {got} is out of range: it is zero or exceeds {max}")]
     Count {
-        /// The count given.
+        /// The configured value.
         got: u32,
-        /// The greatest allowed.
+        /// The maximum for that setting.
         max: u32,
     },
-    /// A packet size outside of 400 to 65,507 bytes.
+    /// The maximum packet size is not between 400 and 65,507 bytes.
     #[error("the packet size must be between 400 and 65507 bytes, not {got}")]
     PacketSize {
-        /// Bytes given.
+        /// The configured size in bytes.
         got: u32,
     },
     /// This member has left. Create a new instance to rejoin.
     #[error("this member has left the cluster")]
     Left,
-    /// A broadcast that does not fit into its half of a packet.
+    /// The broadcast is larger than
+    /// [`Swim::broadcast_bytes_max`](crate::Swim::broadcast_bytes_max).
     #[error("a broadcast of {got} bytes exceeds the limit of {max}")]
     BroadcastSize {
-        /// Bytes given.
+        /// The size of the payload in bytes.
         got: u64,
-        /// The most that are allowed.
+        /// The maximum size in bytes.
         max: u32,
     },
-    /// 256 broadcasts are still being sent. Try again after some rounds of gossip.
+    /// At least 256 broadcasts are still queued. Try again after a few rounds of gossip.
     #[error("too many broadcasts are still being sent; try again later")]
     BroadcastsWaiting,
 }
 
-/// Why a packet was dropped. Nothing of it was used.
+/// The reason why a packet was dropped. None of its content was used.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum PacketError {
-    /// It is shorter than its fields say.
+    /// The packet ends before its last field.
     #[error("the packet is truncated at byte {at}")]
     Truncated {
-        /// Its length, bytes.
+        /// The packet's length in bytes.
         at: u64,
     },
     /// The packet does not belong to this protocol.
     #[error("the packet does not begin with the magic number")]
     Magic,
-    /// The packet has another protocol version.
+    /// The packet has an unsupported protocol version.
     #[error("the packet has unsupported protocol version {got}")]
     Version {
-        /// The version it names.
+        /// The version in the packet.
         got: u8,
     },
     /// The packet was corrupted in transit.
-    #[error("checksum {expected:#010x} expected, {got:#010x} computed")]
+    #[error("checksum mismatch: the packet stores {expected:#010x}, computed {got:#010x}")]
     Checksum {
-        /// The checksum it carries.
+        /// The checksum stored in the packet.
         expected: u32,
-        /// The checksum of its bytes.
+        /// The checksum computed from the packet's content.
         got: u32,
     },
-    /// It belongs to another cluster.
+    /// The packet belongs to another cluster.
     #[error("the packet belongs to cluster {got:#x}")]
     Cluster {
-        /// The cluster it names.
+        /// The cluster id in the packet.
         got: u64,
     },
-    /// Its sender differs from the one that the transport reports.
+    /// The sender in the packet differs from the one that the transport reported, or is this node
+    /// itself.
     #[error("the packet claims to be from {claimed}")]
     Sender {
-        /// The node it names.
+        /// The sender in the packet.
         claimed: NodeId,
     },
-    /// It is meant for another node.
-    #[error("the packet is meant for {meant}")]
+    /// The packet is addressed to another node.
+    #[error("the packet is addressed to {meant}")]
     Recipient {
-        /// The node it names.
+        /// The recipient in the packet.
         meant: NodeId,
     },
-    /// An unknown kind of message.
+    /// The packet has an unknown message kind.
     #[error("unknown message kind {got}")]
     Kind {
-        /// The kind it names.
+        /// The kind in the packet.
         got: u8,
     },
-    /// An unknown member state.
+    /// A record in the packet has an unknown member state.
     #[error("unknown member state {got}")]
     State {
-        /// The number it names.
+        /// The encoded state.
         got: u8,
     },
-    /// It names node 0, which is never a node.
-    #[error("the packet names node 0")]
+    /// The packet contains the node id 0, which is not valid.
+    #[error("the packet contains the invalid node id 0")]
     NodeZero,
-    /// It names an incarnation beyond the highest.
+    /// The packet contains an incarnation above [`Incarnation::MAX`].
     #[error("an incarnation in the packet exceeds the maximum")]
     Incarnation,
-    /// It carries metadata longer than 128 bytes.
+    /// The packet contains metadata longer than 128 bytes.
     #[error("metadata of {got} bytes exceeds the limit of 128")]
     MetadataSize {
-        /// Bytes announced.
+        /// The length that the packet declares, in bytes.
         got: u8,
     },
-    /// A flag that is neither 0 nor 1, or a range that ends before it begins.
+    /// A flag is neither 0 nor 1, or a range ends before it starts.
     #[error("a field of the message is invalid")]
     Field,
-    /// Extra bytes follow its last field.
-    #[error("{extra} bytes follow the last record")]
+    /// The packet has extra bytes after its last field.
+    #[error("the packet has {extra} trailing bytes")]
     Trailing {
-        /// Their number.
+        /// The number of extra bytes.
         extra: u64,
     },
-    /// Its sender is not on the list of members that the host gave.
+    /// The sender is not on the list that was passed to
+    /// [`Swim::set_members`](crate::Swim::set_members).
     #[error("the sender does not belong to the cluster")]
     Stranger,
 }
 
 impl PacketError {
-    /// Whether the packet is intact but not meant for this node: it has a different cluster,
-    /// protocol version or address, or its sender is not a member.
+    /// Whether the packet was not meant for this node, as opposed to being malformed. That is the
+    /// case if its magic number, protocol version, cluster, sender or recipient does not match, or
+    /// if its sender is not a member.
     #[must_use]
     pub const fn is_foreign(self) -> bool {
         matches!(

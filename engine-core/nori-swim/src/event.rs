@@ -8,118 +8,126 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Incarnation, MemberState, PacketError};
 
-/// Something that happened. Events come in the order in which they happened.
+/// A notification from a member to its host. Events are emitted in the order in which they occur.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub enum Event {
-    /// Another member is new, or its state, incarnation or metadata changed.
+    /// Another member was discovered, or its state, incarnation or metadata changed.
     MemberChanged {
         /// The member.
         node: NodeId,
-        /// Its state now.
+        /// The member's current state.
         state: MemberState,
-        /// Its incarnation now.
+        /// The member's current incarnation.
         incarnation: Incarnation,
-        /// Its metadata.
+        /// The member's current metadata.
         metadata: Bytes,
     },
-    /// A seed answered: this node is in the cluster.
+    /// A seed responded, and this node has joined the cluster.
     Joined {
-        /// The seed that was first.
+        /// The first seed that responded.
         seed: NodeId,
     },
-    /// No seed has answered yet; they are asked again.
+    /// No seed has responded yet. The node retries.
     JoinUnanswered {
-        /// Attempts so far.
+        /// The number of attempts so far.
         attempts: u32,
     },
-    /// Another member suspected this node, or remembered an earlier start; this node refuted it.
+    /// This node refuted a suspicion or another incorrect record of itself, such as one from before
+    /// a restart.
     Refuted {
         /// The state that was refuted.
         state: MemberState,
-        /// This node's incarnation from now on.
+        /// This node's new incarnation.
         incarnation: Incarnation,
     },
-    /// A member answered neither directly nor through others within a protocol period.
+    /// A member responded to neither direct nor indirect probes within a protocol period.
     ProbeFailed {
         /// The member.
         node: NodeId,
     },
-    /// The local health score changed; 0 is healthy.
+    /// The [local health score](crate::Swim::health) changed.
     HealthChanged {
-        /// The score.
+        /// The new score. 0 is healthy.
         score: u32,
     },
-    /// The host called so late that suspicions were postponed and the current probe was dropped.
+    /// The host passed in a timeout more than one probe interval late. Suspicion timeouts were
+    /// extended by the delay, and the current probe was cancelled.
     Overslept {
-        /// How late, milliseconds.
+        /// The delay in milliseconds.
         late_ms: u64,
     },
     /// A packet was dropped.
     PacketDropped {
-        /// Where the transport says it came from.
+        /// The sender, as reported by the transport.
         from: NodeId,
-        /// Why.
+        /// The reason.
         reason: PacketError,
     },
-    /// This member has finished announcing that it leaves; the host may stop.
+    /// This member has finished announcing that it is leaving. The host may now stop it.
     LeaveFinished,
-    /// The join failed: no seed answered in [ten attempts](crate::Swim::set_join_attempts). The
-    /// seeds are still asked, and this event is repeated after as many more attempts.
+    /// No seed responded within the [configured number of
+    /// attempts](crate::Swim::set_join_attempts), 10 by default. The node keeps retrying, and
+    /// repeats this event each time that many further attempts have failed.
     JoinFailed {
-        /// The seeds that were asked.
+        /// The seeds that the node is trying to contact.
         seeds: Vec<NodeId>,
-        /// Attempts so far.
+        /// The number of attempts so far.
         attempts: u32,
     },
-    /// A member is not in the table any more: it left or died long ago, or does not belong to the
-    /// cluster any more ([`Swim::set_members`](crate::Swim::set_members)). If it returns, it is new.
+    /// A member was removed from the membership table, because it left or failed [long enough
+    /// ago](crate::Swim::set_reap_after), or is not on the list passed to
+    /// [`Swim::set_members`](crate::Swim::set_members). If it returns, it is treated as a new
+    /// member.
     MemberForgotten {
         /// The member.
         node: NodeId,
         /// Its last state.
         state: MemberState,
     },
-    /// A member reports that another member does not answer. The first report makes that member a
-    /// suspect. The next few reports shorten the suspicion timeout. Each accuser is reported once.
+    /// A member reported that another member is not responding. The first report makes that member
+    /// a suspect, and the next few shorten the suspicion timeout. The event is emitted once per
+    /// accuser.
     Accused {
         /// The suspect.
         node: NodeId,
-        /// The member that got no answer, possibly this node.
+        /// The member that received no response, which may be this node.
         by: NodeId,
     },
-    /// The answer to a probe arrived after its period. The member is alive, but the network or one
-    /// of the two nodes is slower than [`Config::probe_interval`](crate::Config::probe_interval)
-    /// allows.
+    /// The response to a probe arrived after the end of its protocol period. The member is alive,
+    /// but the network or one of the two nodes is too slow for
+    /// [`Config::probe_interval`](crate::Config::probe_interval).
     AnsweredLate {
         /// The member.
         node: NodeId,
     },
-    /// This node refused to probe on behalf of a member: too many such probes are open.
+    /// This node rejected a request for an indirect probe, because too many are already in
+    /// progress.
     ProxyRefused {
-        /// The member that asked.
+        /// The member that requested the probe.
         asker: NodeId,
         /// The member to be probed.
         target: NodeId,
     },
-    /// Some statements in a packet were dropped: they were about nodes that do not belong to the cluster,
-    /// or about dead members that this node does not know. The rest of the packet was used.
+    /// Some membership records in a packet were ignored, because they describe nodes that do not
+    /// belong to the cluster, or dead members that this node does not know. The rest of the packet
+    /// was processed.
     StatementsDropped {
         /// The sender of the packet.
         from: NodeId,
-        /// Their number.
+        /// The number of ignored records.
         count: u32,
     },
     /// Another member called [`Swim::broadcast`](crate::Swim::broadcast).
     Broadcast {
-        /// That member, which need not be the sender of the packet.
+        /// The member that originated the broadcast. Another member may have relayed it.
         from: NodeId,
-        /// Its bytes.
+        /// The payload.
         payload: Bytes,
     },
-    /// Another running process has this member's id: it keeps overriding this member's record with
-    /// other metadata. Both get this event until a host stops one of them. A restart with new
-    /// metadata is no conflict.
+    /// Another running process is using this member's id, and keeps overriding its record with
+    /// different metadata. Both processes emit this event until one of them is stopped. Restarting
+    /// with new metadata does not count as a conflict.
     IdConflict {
         /// The other process's metadata.
         metadata: Bytes,

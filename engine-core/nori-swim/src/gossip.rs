@@ -93,7 +93,11 @@ impl Gossip {
                 self.rumours.remove(&node);
             }
         }
-        debug_assert_eq!(self.order.len(), self.rumours.len(), "one place a rumour");
+        debug_assert_eq!(
+            self.order.len(),
+            self.rumours.len(),
+            "one position per rumour"
+        );
     }
 }
 

@@ -1,4 +1,4 @@
-//! Describes packets to hosts and observers.
+//! Decodes packets without processing them, for hosts and debugging tools.
 
 use alloc::vec::Vec;
 
@@ -7,28 +7,28 @@ use norikv_types::NodeId;
 use crate::packet::{self, Message};
 use crate::{Member, PacketError};
 
-/// What a packet asks or answers.
+/// The kind of message in a packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum PacketKind {
     /// A probe.
     Ping,
-    /// The answer to a probe.
+    /// The response to a probe.
     Ack,
-    /// Asks the recipient to probe this member.
+    /// A request to probe the given member on the sender's behalf.
     PingReq(NodeId),
-    /// The target of an indirect probe has not answered.
+    /// A report that the target of an indirect probe has not responded.
     Nack,
-    /// Only rumours.
+    /// A packet that carries only membership updates and broadcasts.
     Gossip,
-    /// A part of the exchange of whole member tables.
+    /// Part of a join or of an exchange of full membership tables.
     Exchange,
 }
 
-/// Returns the kind of a packet, and what it says about members.
+/// Decodes a packet, and returns its kind and the membership records that it carries.
 ///
 /// # Errors
-/// When `bytes` is not a packet.
+/// Fails if `bytes` is not a valid packet.
 pub fn packet(bytes: &[u8]) -> Result<(PacketKind, Vec<Member>), PacketError> {
     let packet = packet::decode(bytes)?;
     let kind = match packet.message {
@@ -43,11 +43,12 @@ pub fn packet(bytes: &[u8]) -> Result<(PacketKind, Vec<Member>), PacketError> {
     Ok((kind, members.collect()))
 }
 
-/// The member that a packet names as its sender, for [`Input::Packet`](crate::Input::Packet). Use
-/// it if the transport knows only addresses, as UDP does. Nothing authenticates this claim.
+/// Returns the sender id in a packet, for use in [`Input::Packet`](crate::Input::Packet).
+///
+/// Use this if the transport knows only addresses, as with UDP. The id is not authenticated.
 ///
 /// # Errors
-/// When `bytes` is not a packet.
+/// Fails if `bytes` is not a valid packet.
 pub fn sender(bytes: &[u8]) -> Result<NodeId, PacketError> {
     Ok(packet::decode(bytes)?.header.from)
 }

@@ -18,48 +18,50 @@ use serde::{Deserialize, Serialize};
 
 use crate::Error;
 
-/// The version of a statement about a member (SWIM §4.2). Only the member itself raises it: after a
-/// restart, to refute, or to change its metadata.
+/// A counter that orders the updates about a member (SWIM §4.2).
+///
+/// Only the member itself increments it: after a restart, to refute a suspicion, or to change its
+/// metadata.
 #[derive(
     Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub struct Incarnation(pub u32);
 
-/// The state of a member, in the order of precedence within one incarnation.
+/// The state of a member. Within one incarnation, later variants override earlier ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum MemberState {
-    /// It answers.
+    /// The member is responding.
     Alive,
-    /// Some member got no answer from it. It can still refute the suspicion.
+    /// The member failed to respond to another member's probe. It can still refute the suspicion.
     Suspect,
-    /// It did not refute the suspicion in time. It is still pinged occasionally.
+    /// The member did not refute a suspicion in time. It is still pinged occasionally.
     Faulty,
-    /// It announced that it left the cluster.
+    /// The member announced that it has left the cluster.
     Left,
 }
 
-/// One member as this node sees it.
+/// This node's record of a member.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
-    /// Its id.
+    /// The member's id.
     pub node: NodeId,
-    /// Its state.
+    /// The member's state.
     pub state: MemberState,
-    /// The incarnation that the state belongs to.
+    /// The incarnation to which `state` applies.
     pub incarnation: Incarnation,
     /// The member's metadata, at most [`METADATA_BYTES_MAX`] bytes.
     pub metadata: Bytes,
 }
 
-/// Longest metadata of a member, bytes.
+/// The maximum size of a member's metadata, in bytes.
 pub const METADATA_BYTES_MAX: u8 = 128;
 
 impl Incarnation {
-    /// The highest incarnation. A packet that claims more is refused.
+    /// The highest valid incarnation. A packet that contains a higher one is dropped.
     pub const MAX: Self = Self(u32::MAX - 1);
 
-    /// The next one; stays at [`Incarnation::MAX`].
+    /// Returns the next incarnation, saturating at [`Incarnation::MAX`].
     #[must_use]
     pub const fn next(self) -> Self {
         if self.0 < Self::MAX.0 {
@@ -71,13 +73,13 @@ impl Incarnation {
 }
 
 impl MemberState {
-    /// Whether the member takes part: `Alive` or `Suspect`.
+    /// Whether the state is `Alive` or `Suspect`.
     #[must_use]
     pub const fn is_live(self) -> bool {
         matches!(self, Self::Alive | Self::Suspect)
     }
 
-    /// `alive`, `suspect`, `faulty` or `left`.
+    /// The state's name: `alive`, `suspect`, `faulty` or `left`.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {

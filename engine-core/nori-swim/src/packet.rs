@@ -471,7 +471,7 @@ const fn state_of(number: u8) -> Result<MemberState, PacketError> {
     }
 }
 
-/// The version that this crate speaks; packets of any other are dropped.
+/// The version of the packet format. Packets with any other version are dropped.
 pub const PROTOCOL_VERSION: u8 = 1;
 const MAGIC: [u8; 2] = *b"Nw";
 const KIND_AT: usize = 3;

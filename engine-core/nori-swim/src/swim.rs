@@ -34,14 +34,15 @@ use crate::suspicion::Suspicions;
 use crate::table::Table;
 use crate::{Config, Error, Event, Incarnation, Member, MemberState, PacketError};
 
-/// One member of a SWIM cluster, without I/O, clock or thread.
+/// One member of a SWIM cluster, as a state machine that uses no I/O, clock or threads.
 ///
-/// The host's duties:
-/// 1. Hand every packet, with its sender as the transport knows it, to
-///    [`handle_input`](Self::handle_input), with the time read when it is handed over.
-/// 2. After each call that takes `now`, drain [`poll_output`](Self::poll_output) until `None` and send
-///    what it says; packets may be lost, doubled, delayed and reordered.
-/// 3. Call with [`Input::Timeout`] at [`poll_timeout`](Self::poll_timeout), read anew after each call.
+/// The host must:
+/// 1. Pass every incoming packet to [`handle_input`](Self::handle_input), with the sender that the
+///    transport reports. Read the time when making the call.
+/// 2. After each call that takes `now`, call [`poll_output`](Self::poll_output) until it returns
+///    `None`, and send the packets. They may be lost, duplicated, delayed or reordered.
+/// 3. Pass in [`Input::Timeout`] at the deadline from [`poll_timeout`](Self::poll_timeout). Any
+///    call may change the deadline, so read it again each time.
 #[derive(Debug, Clone)]
 pub struct Swim {
     config: Config,
@@ -75,56 +76,59 @@ pub struct Swim {
 /// An input from the host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Input {
-    /// A packet came.
+    /// A packet arrived.
     Packet {
-        /// The sender, as the transport knows it or as [`sender`](crate::inspect::sender) reads it.
+        /// The sender, as reported by the transport or by
+        /// [`inspect::sender`](crate::inspect::sender).
         from: NodeId,
         /// The packet.
         bytes: Bytes,
     },
-    /// Join the cluster that any of the seeds belongs to. They are asked again until one answers.
+    /// Joins a cluster through any of the seeds. The node retries until one of them responds.
     Join {
-        /// Nodes that may be members. This node itself among them is ignored.
+        /// The nodes to contact. This node's own id is ignored.
         seeds: Vec<NodeId>,
     },
-    /// Leave the cluster. The other members then know that this node left and did not fail.
+    /// Leaves the cluster gracefully, so that the other members record this node as left rather
+    /// than failed.
     Leave,
-    /// The deadline has passed.
+    /// The deadline from [`Swim::poll_timeout`] has passed.
     Timeout,
 }
 
-/// An output for the host to carry out.
+/// An action or notification for the host, returned by [`Swim::poll_output`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Output {
-    /// Send a packet; losing it is allowed.
+    /// Send a packet. The protocol tolerates packet loss.
     Send {
         /// The recipient.
         to: NodeId,
-        /// At most [`Config::packet_bytes_max`] bytes.
+        /// The packet, at most [`Config::packet_bytes_max`] bytes long.
         packet: Bytes,
     },
-    /// Something happened.
+    /// An event occurred.
     Event(Event),
 }
 
-/// Packets so far.
+/// Packet counters since the member was created.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stats {
-    /// Packets handed out.
+    /// Packets queued for the host to send.
     pub sent: u64,
-    /// Packets taken in.
+    /// Packets received and accepted.
     pub received: u64,
-    /// Packets dropped because they belong to another cluster, protocol version or address.
+    /// Packets dropped because they were not meant for this node. See [`PacketError::is_foreign`].
     pub foreign: u64,
-    /// Packets dropped because their bytes are damaged.
+    /// Packets dropped because they were corrupt or malformed.
     pub malformed: u64,
 }
 
 impl Swim {
-    /// A member that knows only itself. It sends its first probe within one period.
+    /// Creates a member that knows no other members yet. Its first protocol period starts within
+    /// one probe interval.
     ///
     /// # Errors
-    /// Any [`Error`] but [`Error::Left`]: a setting is out of range. Nothing was made.
+    /// Fails if a setting in `config` is out of range.
     pub fn new(config: Config, now: Mono) -> Result<Self, Error> {
         config.check()?;
         let mut prng = Prng::new(config.seed);
@@ -162,12 +166,15 @@ impl Swim {
         })
     }
 
-    /// Creates a member that starts with the records in `members`, so that it need not rediscover a
-    /// large cluster. Members that were live count as alive until they are found to have failed. If
-    /// `members` includes this node's own record, the node continues above that incarnation.
+    /// Creates a member that starts with the records in `members`, so that it does not have to
+    /// rediscover a large cluster.
+    ///
+    /// Live members are assumed to be alive until they are found to have failed, and the others are
+    /// skipped. If `members` includes this node's own record, the node starts with a higher
+    /// incarnation than that record.
     ///
     /// # Errors
-    /// Those of [`Swim::new`], also for an invalid record in `members`. Nothing was made.
+    /// Fails if a setting in `config` is out of range, or a record in `members` is invalid.
     pub fn with_members(
         mut config: Config,
         members: impl IntoIterator<Item = Member>,
@@ -206,9 +213,9 @@ impl Swim {
     /// Processes one input. The caller must then drain the outputs.
     ///
     /// # Errors
-    /// [`Error::Left`] for [`Input::Join`] and [`Input::Leave`] after this member left; nothing
-    /// changed. A bad packet is not an error: it is counted and reported as
-    /// [`Event::PacketDropped`].
+    /// Returns [`Error::Left`] for [`Input::Join`] and [`Input::Leave`] if this member has already
+    /// left. The state is unchanged. An invalid packet is not an error: it is counted in [`Stats`]
+    /// and reported as [`Event::PacketDropped`].
     pub fn handle_input(&mut self, now: Mono, input: Input) -> Result<(), Error> {
         match input {
             Input::Packet { from, bytes } => self.receive(now, from, &bytes),
@@ -220,12 +227,13 @@ impl Swim {
         Ok(())
     }
 
-    /// The next output, in order; `None` when there is none.
+    /// Returns the next output, or `None` if there are no more.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.outputs.pop_front()
     }
 
-    /// When to call with [`Input::Timeout`]; `None` once this member has left and told the others.
+    /// The time at which to pass in [`Input::Timeout`], or `None` once this member has left and
+    /// finished announcing it.
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Mono> {
         // This runs after every input: for speed, an absent deadline counts as [`Mono::MAX`].
@@ -245,12 +253,12 @@ impl Swim {
         (next < Mono::MAX).then_some(next)
     }
 
-    /// Every member that this node knows, itself included, ascending.
+    /// All known members, including this node, in ascending order of id.
     pub fn members(&self) -> impl Iterator<Item = &Member> {
         self.table.iter()
     }
 
-    /// What this node knows of `node`.
+    /// This node's record of `node`, if it has one.
     #[must_use]
     pub fn member(&self, node: NodeId) -> Option<&Member> {
         self.table.get(node)
@@ -262,19 +270,24 @@ impl Swim {
         self.table.own().incarnation
     }
 
-    /// The local health score; 0 is healthy.
+    /// The local health score (Lifeguard §III), where 0 is healthy.
+    ///
+    /// The score rises on signs that this node itself is slow, such as failed probes, and falls
+    /// with each successful probe. The probe interval and timeout are multiplied by the score plus
+    /// one.
     #[must_use]
     pub const fn health(&self) -> u32 {
         self.health.score()
     }
 
-    /// A hash of the live members' records. Equal views of them have equal digests.
+    /// A hash of the records of all live members. Nodes that agree on those records have the same
+    /// digest.
     #[must_use]
     pub fn digest(&self) -> u64 {
         self.table.digest()
     }
 
-    /// Packets so far.
+    /// The packet counters.
     #[must_use]
     pub const fn stats(&self) -> Stats {
         self.stats

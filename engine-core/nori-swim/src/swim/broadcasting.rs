@@ -15,13 +15,19 @@ use crate::packet;
 use crate::{Error, Event};
 
 impl Swim {
-    /// Sends `payload` to all live members by gossip. Each other member reports it as
-    /// [`Event::Broadcast`], at most once and in no particular order. A member that is cut off
-    /// meanwhile, or joins later, does not get it.
+    /// Sends `payload` to all live members by gossip.
+    ///
+    /// Each other member reports it as [`Event::Broadcast`], at most once and in no particular
+    /// order. A member that is partitioned away during the broadcast, or joins later, does not
+    /// receive it.
     ///
     /// # Errors
-    /// [`Error::BroadcastSize`] above [`broadcast_bytes_max`](Self::broadcast_bytes_max),
-    /// [`Error::BroadcastsWaiting`] while gossip is behind, and [`Error::Left`]. Nothing is sent.
+    /// - [`Error::BroadcastSize`] if `payload` is larger than
+    ///   [`broadcast_bytes_max`](Self::broadcast_bytes_max).
+    /// - [`Error::BroadcastsWaiting`] if too many broadcasts are still queued.
+    /// - [`Error::Left`] if this member has left.
+    ///
+    /// Nothing is sent in these cases.
     pub fn broadcast(&mut self, now: Mono, payload: impl Into<Bytes>) -> Result<(), Error> {
         self.check_not_left()?;
         let payload = payload.into();
@@ -52,7 +58,8 @@ impl Swim {
         Ok(())
     }
 
-    /// The longest payload of a broadcast: about half of a packet, 511 bytes by default.
+    /// The maximum size of a broadcast's payload. It is about half of a packet, or 511 bytes by
+    /// default.
     #[must_use]
     pub fn broadcast_bytes_max(&self) -> u32 {
         packet::broadcast_bytes_max(self.config.packet_bytes_max)

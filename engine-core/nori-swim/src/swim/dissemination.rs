@@ -12,13 +12,15 @@ use crate::suspicion::Timing;
 use crate::{Error, Event, Member, MemberState};
 
 impl Swim {
-    /// Changes this node's metadata, for instance its address. The other members learn it within
-    /// moments and report [`Event::MemberChanged`]. It spreads like a refutation: in a record of
-    /// the next incarnation, which overrides theirs (SWIM §4.2).
+    /// Changes this node's metadata, for instance its address.
+    ///
+    /// The node increments its incarnation and gossips the new record, which overrides the old one
+    /// in the same way as a refutation (SWIM §4.2). The other members report
+    /// [`Event::MemberChanged`] when it reaches them.
     ///
     /// # Errors
-    /// [`Error::MetadataSize`] above 128 bytes and [`Error::Left`] after this member left; nothing
-    /// changed.
+    /// Returns [`Error::MetadataSize`] if `metadata` is longer than 128 bytes, and [`Error::Left`]
+    /// if this member has left. The state is unchanged.
     pub fn set_metadata(&mut self, now: Mono, metadata: Bytes) -> Result<(), Error> {
         self.check_not_left()?;
         check_metadata(&metadata)?;

@@ -38,13 +38,15 @@ impl Joining {
 }
 
 impl Swim {
-    /// Adds seeds and sends them join requests. Unlike [`Input::Join`](crate::Input::Join), this
-    /// keeps the existing seeds, and a member that has joined stays joined. Such a member contacts
-    /// the new seeds once, and then one silent seed every
-    /// [`Config::recover_interval`](crate::Config).
+    /// Adds seeds and sends them join requests.
+    ///
+    /// Unlike [`Input::Join`](crate::Input::Join), this keeps the existing seeds, and does not
+    /// restart the join if the member has already joined. Such a member contacts the new seeds
+    /// once, and then retries one unresponsive seed every
+    /// [`Config::recover_interval`](crate::Config::recover_interval).
     ///
     /// # Errors
-    /// [`Error::Left`] after this member left; nothing changed.
+    /// Returns [`Error::Left`] if this member has left. The state is unchanged.
     pub fn add_seeds(
         &mut self,
         now: Mono,
@@ -70,8 +72,9 @@ impl Swim {
         Ok(())
     }
 
-    /// Reports [`Event::JoinFailed`] after every `attempts` unanswered attempts; the default is 10.
-    /// The seeds are still asked.
+    /// Sets the number of failed join attempts after which [`Event::JoinFailed`] is emitted. The
+    /// default is 10. The node keeps retrying, and repeats the event after every `attempts`
+    /// failures.
     pub const fn set_join_attempts(&mut self, attempts: NonZeroU32) {
         self.join_attempts = attempts.get();
     }
@@ -299,7 +302,7 @@ impl Swim {
                     .accuser(member.node)
                     .unwrap_or(self.config.id);
                 let fits = builder.push(member, accuser);
-                assert!(fits, "its room was counted");
+                assert!(fits, "the packet has space for every counted record");
             }
             pieces.push(builder);
         }

@@ -10,13 +10,14 @@ use crate::packet::Record;
 use crate::{Error, Event};
 
 impl Swim {
-    /// Makes `nodes` and this one the only members of the cluster. Unknown ones are asked to join.
-    /// Members that are not on this list are forgotten, and packets from them and statements about
-    /// them are dropped. Members on the list are remembered however long they have been dead.
-    /// Without this call every node may be a member.
+    /// Restricts the cluster to `nodes` and this node. By default, any node may be a member.
+    ///
+    /// This node sends join requests to the listed nodes that it does not know yet. It removes
+    /// members that are not listed, and drops their packets and any records about them. Listed
+    /// members stay in the table no matter how long they have been dead.
     ///
     /// # Errors
-    /// [`Error::Left`] after this member left; nothing changed.
+    /// Returns [`Error::Left`] if this member has left. The state is unchanged.
     pub fn set_members(
         &mut self,
         now: Mono,
@@ -37,9 +38,11 @@ impl Swim {
         self.add_seeds(now, nodes)
     }
 
-    /// How long a member that left or died is remembered, to within a protocol period; a day unless
-    /// set. All members should use the same time. If it is shorter than a minute or two, gossip may
-    /// report a forgotten member as dead again.
+    /// Sets how long a member that left or failed stays in the table. The default is one day, and
+    /// the precision is one protocol period.
+    ///
+    /// All members should use the same value. If it is shorter than a minute or two, gossip may
+    /// report a removed member as dead again.
     pub const fn set_reap_after(&mut self, time: Duration) {
         self.reap_after = time;
     }
