@@ -42,7 +42,7 @@ pub(crate) struct Log {
 
 impl Log {
     /// A log that continues after `snapshot`. The caller has checked the invariant; any gap in
-    /// `entries` is due to damage.
+    /// `entries` is due to corruption.
     pub(crate) fn new(snapshot: SnapshotMeta, mut entries: Vec<Entry>) -> Self {
         let start = snapshot.version();
         let mut terms: VecDeque<Version> = VecDeque::new();
@@ -50,7 +50,7 @@ impl Log {
         for (at, entry) in entries.iter().enumerate() {
             let next = last.index.next();
             if entry.index != next {
-                // Until they are repaired, damaged entries are assumed to have the preceding
+                // Until they are repaired, corrupt entries are assumed to have the preceding
                 // entry's term.
                 whole_from = at;
                 if terms.is_empty() {

@@ -1,12 +1,12 @@
-//! Tracks the configuration in force, and validates changes to it.
+//! Tracks the active configuration, and validates changes to it.
 //!
 //! Owns [`Membership`]. Uses `protocol`.
 //!
-//! **Invariant: the newest configuration in the log is in force, committed or not** (dissertation
+//! **Invariant: the newest configuration in the log is active, committed or not** (dissertation
 //! §4.1). It is rolled back when its entry is truncated. Committed entries are never truncated, so
 //! only the newest committed configuration is kept. If the log has no configuration, the state
-//! machine's is in force. If the state machine has none either, the founding configuration is in
-//! force.
+//! machine's is active. If the state machine has none either, the initial configuration is
+//! active.
 
 #[cfg(feature = "mutants")]
 pub(crate) mod mutants;
@@ -19,13 +19,13 @@ use crate::protocol::{
     Configuration, ConfigurationFault, Entry, MembershipChange, Payload, Refusal,
 };
 
-/// The configurations that may be in force, oldest first.
+/// The configurations that may be active, oldest first.
 #[derive(Debug)]
 pub(crate) struct Membership {
     /// The newest one that cannot be rolled back: committed, or from before the log.
     base: Configuration,
-    /// The index of `base`, or a later index at which it is still in force. It is 0 for the
-    /// founding configuration.
+    /// The index of `base`, or a later index at which it is still active. It is 0 for the
+    /// initial configuration.
     base_index: LogIndex,
     /// Above `base_index`, ascending.
     stack: Vec<(LogIndex, Configuration)>,
@@ -58,7 +58,7 @@ impl Membership {
         membership
     }
 
-    /// The configuration in force.
+    /// The active configuration.
     pub(crate) fn current(&self) -> &Configuration {
         #[cfg(feature = "mutants")]
         if mutants::waits_for_commit() {
@@ -70,7 +70,7 @@ impl Membership {
     }
 
     /// The index of the current configuration's entry, or a later index at which it is known to be
-    /// in force. It is 0 if the configuration is in no log.
+    /// active. It is 0 if the configuration is in no log.
     pub(crate) fn index(&self) -> LogIndex {
         self.stack
             .last()
@@ -82,7 +82,7 @@ impl Membership {
         !self.stack.is_empty()
     }
 
-    /// Whether `id` is a voter that can lead, in the configuration in force or in one that this
+    /// Whether `id` is a voter that can lead, in the active configuration or in one that this
     /// replica may have to go back to.
     pub(crate) fn may_lead(&self, id: NodeId) -> bool {
         let stack = self.stack.iter().map(|(_, configuration)| configuration);
@@ -97,7 +97,7 @@ impl Membership {
     /// has committed an entry of its own term.
     ///
     /// # Errors
-    /// Why the change is refused.
+    /// Why the change is rejected.
     pub(crate) fn next(
         &self,
         change: &MembershipChange,
@@ -137,7 +137,7 @@ impl Membership {
         self.stack.push((index, configuration));
     }
 
-    /// A repaired entry carries `configuration`. Later configurations stay in force.
+    /// A repaired entry carries `configuration`. Later configurations stay active.
     pub(crate) fn insert(&mut self, index: LogIndex, configuration: Configuration) {
         if index > self.base_index {
             let place = self.stack.partition_point(|(at, _)| *at < index);
@@ -145,7 +145,7 @@ impl Membership {
         }
     }
 
-    /// Handles a truncation of the log at `from`. Returns whether the configuration in force
+    /// Handles a truncation of the log at `from`. Returns whether the active configuration
     /// changed.
     pub(crate) fn truncate(&mut self, from: LogIndex) -> bool {
         assert!(

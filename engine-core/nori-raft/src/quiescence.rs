@@ -1,16 +1,17 @@
-//! How an idle group falls asleep and wakes.
+//! How an idle group quiesces and wakes.
 //!
-//! Owns [`Quiescence`]: whether the replica sleeps, and which peers agreed to. Uses `protocol`.
+//! Owns [`Quiescence`]: whether the replica is quiesced, and which peers agreed to quiesce. Uses
+//! `protocol`.
 //!
-//! **Invariant: sleep does not affect safety, only how a leader's failure is detected.** A sleeping
-//! replica has no lease and no running timer, and sends nothing. Any message wakes it, except a
-//! late one from before it fell asleep. Its host watches the leader's node, and wakes the replica
-//! when that node is gone or has restarted ([`Input::Wake`](crate::Input::Wake)).
+//! **Invariant: quiescence does not affect safety, only how a leader's failure is detected.** A
+//! quiesced replica has no lease and no running timer, and sends nothing. Any message wakes it,
+//! except a late one from before it quiesced. Its host watches the leader's node, and wakes the
+//! replica when that node is gone or has restarted ([`Input::Wake`](crate::Input::Wake)).
 //!
-//! A leader may fall asleep when every peer holds its whole log durably, all of it is committed and
+//! A leader may quiesce when every peer holds its whole log durably, all of it is committed and
 //! applied, and no request came for [`Config::quiesce_after`]. It then sends [`Body::Quiesce`] in
 //! place of its heartbeat. A follower with the same log, all committed and applied, agrees and
-//! stops its timer. Once all have agreed to the same round the leader stops, too. If an answer is
+//! stops its timer. Once all have agreed to the same round the leader stops, too. If a response is
 //! lost, the leader asks again with the next heartbeat; a follower that it cannot reach keeps it
 //! awake. After waking, a leader uses higher round numbers, so that a follower can distinguish new
 //! messages from delayed ones.
@@ -21,7 +22,7 @@ use norikv_types::{Mono, NodeId, Term};
 
 use crate::protocol::{Body, Config, Message};
 
-/// Whether a replica sleeps, or is about to.
+/// Whether a replica is quiesced, or is about to be.
 #[derive(Debug)]
 pub(crate) struct Quiescence {
     sleep: Sleep,
@@ -32,7 +33,7 @@ pub(crate) struct Quiescence {
 #[derive(Debug, PartialEq, Eq)]
 enum Sleep {
     Awake,
-    /// The leader asked its peers to sleep in `round`, and is collecting their agreement.
+    /// The leader asked its peers to quiesce in `round`, and is collecting their agreement.
     Asked {
         round: u64,
         agreed: Vec<NodeId>,
@@ -56,7 +57,7 @@ impl Quiescence {
         self.sleep = Sleep::Asleep;
     }
 
-    /// A leader asked its peers to sleep in `round`.
+    /// A leader asked its peers to quiesce in `round`.
     pub(crate) fn request(&mut self, round: u64) {
         self.sleep = Sleep::Asked {
             round,
@@ -85,7 +86,7 @@ impl Quiescence {
         peers.all(|peer| agreed.contains(&peer))
     }
 
-    /// Withdraws a leader's request to sleep.
+    /// Withdraws a leader's request to quiesce.
     pub(crate) fn cancel_request(&mut self) {
         if matches!(self.sleep, Sleep::Asked { .. }) {
             self.sleep = Sleep::Awake;
@@ -105,9 +106,9 @@ impl Quiescence {
             .is_some_and(|after| now.since(self.active_at) >= after)
     }
 
-    /// Whether the replica sleeps and `message` wakes it: late messages from before it fell asleep
-    /// do not. `term` is the replica's term, and `round` is the newest heartbeat round that it
-    /// received from its leader.
+    /// Whether the replica is quiesced and `message` wakes it: late messages from before it
+    /// quiesced do not. `term` is the replica's term, and `round` is the newest heartbeat round
+    /// that it received from its leader.
     #[inline]
     pub(crate) fn is_woken_by(&self, message: &Message, term: Term, round: u64) -> bool {
         if !self.is_asleep() {
@@ -121,7 +122,7 @@ impl Quiescence {
                     append.round < round || (append.round == round && append.entries.is_empty());
                 message.term < term || (message.term == term && heard)
             }
-            // Late answers, unless they are of a later term.
+            // Late responses, unless they are of a later term.
             Body::AppendReply(_)
             | Body::QuiesceReply { .. }
             | Body::PreVoteReply { .. }

@@ -82,7 +82,7 @@ pub struct Raft {
 }
 
 impl Raft {
-    /// Creates a replica from its stored state. Pass [`Restored::fresh`] on the first start.
+    /// Creates a replica from its stored state. Pass [`Restored::fresh()`] on the first start.
     ///
     /// # Errors
     /// Returns [`Error::Config`] if `config` is invalid, and [`Error::Restored`] if `restored` is
@@ -399,7 +399,7 @@ impl Raft {
         self.configuration_committed();
     }
 
-    /// The configuration in force may have changed.
+    /// The active configuration may have changed.
     fn configuration_changed(&mut self) {
         let index = self.membership.index();
         self.outbox.event(Event::ConfigurationChanged { index });

@@ -1,7 +1,7 @@
 //! Linearizable reads: by a round of heartbeats, by the leader's lease, or by asking the leader.
 //!
 //! Owns [`LeaderReads`] (the rounds, the reads that wait for them, and the lease) and
-//! [`FollowerReads`] (the reads that wait for the leader's answer). Uses `protocol`.
+//! [`FollowerReads`] (the reads that wait for the leader's response). Uses `protocol`.
 
 mod follower;
 mod lease;
@@ -73,7 +73,7 @@ impl LeaderReads {
         round
     }
 
-    /// A quorum answered `round`. Returns whether that is new.
+    /// A quorum acknowledged `round`. Returns whether that is new.
     pub(crate) fn confirm(&mut self, round: u64) -> bool {
         let is_new = self.queue.confirm(round);
         if is_new {
@@ -102,7 +102,7 @@ impl LeaderReads {
         self.queue.trim();
     }
 
-    /// The leadership ends: refuses the local reads that got no answer, and names the next
+    /// The leadership ends: rejects the local reads that are still pending, and names the next
     /// `leader`.
     pub(crate) fn refuse_all(self, leader: Option<NodeId>, outbox: &mut Outbox) {
         for read in self.queue.into_unanswered() {

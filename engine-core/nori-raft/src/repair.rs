@@ -1,6 +1,6 @@
 //! Repair: peers send entries that storage can no longer read.
 //!
-//! Owns [`Repair`]: the missing stretches of the log, and the requests for them. Uses `protocol`
+//! Owns [`Repair`]: the missing ranges of the log, and the requests for them. Uses `protocol`
 //! and `log`.
 //!
 //! **Invariant: a replica with missing entries neither votes nor campaigns, and acknowledges and
@@ -9,8 +9,8 @@
 //! Recovery*, FAST '18). It drops an entry that it still has only if that conflicts with the
 //! leader's log.
 //!
-//! It asks the leader and the other peers for each missing stretch in order. An entry is accepted
-//! if the entries on both sides of the stretch have its term (log matching, Raft §5.3), or if it
+//! It asks the leader and the other peers for each missing range in order. An entry is accepted
+//! if the entries on both sides of the range have its term (log matching, Raft §5.3), or if it
 //! follows an entry here and the peer leads this term or knows the entry to be committed. It is
 //! *rewritten*: stored again at its old index.
 //!
@@ -46,7 +46,7 @@ pub(crate) struct Repair {
     damage: Option<Box<Damage>>,
 }
 
-/// The losses of a damaged replica, and the progress of their repair.
+/// The losses of a replica with a corrupt log, and the progress of their repair.
 #[derive(Debug)]
 struct Damage {
     /// Ascending and disjoint, each before the end of the log.
@@ -73,7 +73,7 @@ struct Lost {
 }
 
 impl Repair {
-    /// Determines which entries are missing in `restored`. The term of a stretch is known if the
+    /// Determines which entries are missing in `restored`. The term of a range is known if the
     /// entries before and after it have the same term.
     pub(crate) fn new(restored: &Restored, now: Mono) -> Self {
         let last = restored.last_index();
@@ -349,8 +349,8 @@ impl Damage {
             }),
             Some(hole) => Some(IndexRange {
                 from: hole.filled.next(),
-                // If the term is unknown, the entry after the stretch is needed to verify the
-                // stretch's last entry.
+                // If the term is unknown, the entry after the range is needed to verify the
+                // range's last entry.
                 up_to: if hole.is_term_known {
                     hole.up_to
                 } else {

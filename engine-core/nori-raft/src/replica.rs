@@ -1,4 +1,4 @@
-//! A replica that takes little memory while it sleeps.
+//! A replica that takes little memory while it is quiesced.
 //!
 //! Owns either a [`Raft`] or its compact form, [`Dormant`], and switches between them. Uses
 //! `protocol` and `raft`.
@@ -236,7 +236,7 @@ impl Replica {
     pub const fn is_damaged(&self) -> bool {
         match &self.state {
             State::Active(raft) => raft.is_damaged(),
-            // A damaged replica does not sleep.
+            // A replica with a corrupt log does not quiesce.
             State::Dormant(_) => false,
         }
     }

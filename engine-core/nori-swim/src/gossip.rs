@@ -58,9 +58,9 @@ impl Gossip {
     }
 
     /// Passes the rumours to `fits` in order of priority; `fits` returns whether the rumour was
-    /// added to the packet. Stops after a few refusals, because the packet is then almost full and
-    /// a thousand rumours may be left. An accepted rumour is dropped once it was sent `bound`
-    /// times.
+    /// added to the packet. Stops after a few rumours that do not fit, because the packet is then
+    /// almost full and a thousand rumours may be left. An accepted rumour is dropped once it was
+    /// sent `bound` times.
     pub(crate) fn take(
         &mut self,
         bound: u32,
@@ -107,7 +107,7 @@ impl Rumour {
     }
 }
 
-/// Rumours that a packet may refuse before no further one is offered.
+/// Rumours that a packet may reject before no further one is offered.
 const REFUSED_MAX: u32 = 8;
 
 #[cfg(test)]

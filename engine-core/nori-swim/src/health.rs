@@ -1,4 +1,5 @@
-//! Local health: how likely a missing answer is this node's own fault (Lifeguard §III, LHA-Probe).
+//! Local health: how likely a missing response is this node's own fault (Lifeguard §III,
+//! LHA-Probe).
 //!
 //! **Invariant: 0 ≤ score ≤ max.** Each point stretches the protocol period and the probe timeout by
 //! one base value, so that a slow node accuses less and waits longer.
@@ -17,7 +18,7 @@ impl Health {
         Self { score: 0, max }
     }
 
-    /// A probe was answered in time.
+    /// A probe was acked in time.
     pub(crate) fn improve(&mut self) {
         self.score = self.score.saturating_sub(1);
     }

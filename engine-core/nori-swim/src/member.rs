@@ -108,7 +108,7 @@ impl Member {
     }
 }
 
-/// Refuses metadata that is too long for a packet.
+/// Rejects metadata that is too long for a packet.
 pub(crate) fn check_metadata(metadata: &Bytes) -> Result<(), Error> {
     if metadata.len() <= usize::from(METADATA_BYTES_MAX) {
         Ok(())

@@ -37,19 +37,19 @@ pub(crate) struct Header {
 pub(crate) enum Message {
     /// A direct probe (SWIM §3.1).
     Ping { sequence: u32 },
-    /// The answer to a `Ping` or a `PingReq`, with the sequence of that request.
+    /// The response to a `Ping` or a `PingReq`, with the sequence of that request.
     Ack { sequence: u32 },
-    /// Asks the recipient to probe `target`, which did not answer the sender (SWIM §3.1).
+    /// Asks the recipient to probe `target`, which did not respond to the sender (SWIM §3.1).
     PingReq { sequence: u32, target: NodeId },
-    /// The target of a `PingReq` did not answer the sender either (Lifeguard §III).
+    /// The target of a `PingReq` did not respond to the sender either (Lifeguard §III).
     Nack { sequence: u32 },
     /// Nothing but records and broadcasts.
     Gossip,
-    /// Asks to join; the recipient answers with its whole table.
+    /// Asks to join; the recipient responds with its whole table.
     Join,
     /// The hash of the sender's table, for anti-entropy.
     Digest { digest: u64 },
-    /// The sender's records for the ids `first..=last`. Unless this is an answer, the recipient
+    /// The sender's records for the ids `first..=last`. Unless this is a response, the recipient
     /// replies with its newer or additional records in that range.
     Table {
         first: NodeId,
@@ -107,7 +107,7 @@ impl Builder {
         }
     }
 
-    /// Adds a record if there is room for it.
+    /// Adds a record if there is space for it.
     pub(crate) fn push(&mut self, member: &Member, accuser: NodeId) -> bool {
         let suspect = member.state == MemberState::Suspect;
         let size = record_bytes(member);
@@ -130,7 +130,7 @@ impl Builder {
         true
     }
 
-    /// Adds a broadcast to a gossip packet if there is room for it within `share`.
+    /// Adds a broadcast to a gossip packet if there is space for it within `share`.
     pub(crate) fn push_broadcast(&mut self, broadcast: &Broadcast, share: Share) -> bool {
         let Ok(length) = u16::try_from(broadcast.payload.len()) else {
             unreachable!("a broadcast is shorter than a packet");
@@ -188,7 +188,7 @@ pub(crate) struct Capacity {
 }
 
 impl Capacity {
-    /// Uses up the room of `member`'s record. False when there is not enough.
+    /// Uses up the space of `member`'s record. False when there is not enough.
     pub(crate) fn take(&mut self, member: &Member) -> bool {
         let size = record_bytes(member);
         if self.records == 0 || self.bytes < size {
@@ -200,7 +200,7 @@ impl Capacity {
     }
 }
 
-/// The room of a [`Message::Table`] packet of at most `limit` bytes.
+/// The capacity of a [`Message::Table`] packet of at most `limit` bytes.
 pub(crate) fn table_capacity(limit: u32) -> Capacity {
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     Capacity {

@@ -19,7 +19,7 @@ pub(crate) struct Prober {
     /// The next in `order`.
     cursor: usize,
     pub(crate) current: Option<Probe>,
-    /// The last probe that failed: its target and sequence. An answer may still come.
+    /// The last probe that failed: its target and sequence. A response may still come.
     pub(crate) failed: Option<(NodeId, u32)>,
     /// When the protocol period ends and the probe is judged.
     pub(crate) period_end: Mono,
@@ -39,7 +39,7 @@ pub(crate) struct Probe {
     pub(crate) repeats: u32,
     /// The members that were asked to probe the target.
     pub(crate) asked: BTreeSet<NodeId>,
-    /// Those of them that reported no answer.
+    /// Those of them that reported no response.
     pub(crate) nacked: BTreeSet<NodeId>,
 }
 
@@ -93,7 +93,7 @@ impl Probe {
     }
 
     /// Counts one more ping of the target. The remaining pings share the time until `period_end`,
-    /// so that even the last one can be answered before the probe is judged.
+    /// so that even the last one can be acked before the probe is judged.
     pub(crate) fn repeat(&mut self, now: Mono, period_end: Mono) {
         let share = period_end.since(now) / (REPEATS_MAX - self.repeats);
         self.repeats += 1;

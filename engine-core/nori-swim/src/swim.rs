@@ -293,7 +293,7 @@ impl Swim {
         self.stats
     }
 
-    /// Refuses a call if this member has left.
+    /// Rejects a call if this member has left.
     fn check_not_left(&self) -> Result<(), Error> {
         if self.has_left() {
             Err(Error::Left)
@@ -323,7 +323,7 @@ impl Swim {
         }
     }
 
-    /// Refuses packets of another cluster, from a false or unknown sender, or for another node.
+    /// Rejects packets of another cluster, from a false or unknown sender, or for another node.
     fn admit(&self, from: NodeId, packet: Packet) -> Result<Packet, PacketError> {
         let header = packet.header;
         if header.cluster != self.config.cluster {
@@ -406,7 +406,7 @@ impl Swim {
     }
 
     /// Whether `node` reports metadata that differs from our record at the same incarnation, which
-    /// means that it has restarted and lost its state. The answer to its join contains its old
+    /// means that it has restarted and lost its state. The response to its join contains its old
     /// record. The node then overrides that record with a higher incarnation, which all other
     /// members accept.
     fn differs_in_metadata(&self, node: NodeId, record: &Record) -> bool {
@@ -449,8 +449,8 @@ impl Swim {
         }
     }
 
-    /// Handles a pause: this node did not run for `late`. It may have missed answers in that time,
-    /// so it suspects no member for them.
+    /// Handles a pause: this node did not run for `late`. It may have missed responses in that
+    /// time, so it suspects no member for them.
     fn wake(&mut self, now: Mono, late: Duration) {
         self.suspicions.postpone(late);
         self.prober.current = None;

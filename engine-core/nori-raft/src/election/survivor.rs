@@ -14,7 +14,7 @@ pub(crate) struct Survivor<'a> {
     pub(crate) id: NodeId,
     pub(crate) term: Term,
     pub(crate) log: &'a Log,
-    /// The configuration in force.
+    /// The active configuration.
     pub(crate) configuration: &'a Configuration,
     /// The log has entries without their commands.
     pub(crate) lacks_commands: bool,

@@ -24,7 +24,7 @@ pub(crate) struct ElectionTimer {
     prng: Prng,
 }
 
-/// The part of the election timer that a sleeping replica keeps, so that it does not vote too
+/// The part of the election timer that a quiesced replica keeps, so that it does not vote too
 /// early.
 #[derive(Debug)]
 pub(crate) struct VoteGuard {
@@ -56,7 +56,7 @@ impl ElectionTimer {
         timer
     }
 
-    /// Returns the state to keep while the replica sleeps.
+    /// Returns the state to keep while the replica is quiesced.
     pub(crate) fn guard(&self) -> VoteGuard {
         VoteGuard {
             until: self.guard_until,
@@ -65,7 +65,7 @@ impl ElectionTimer {
         }
     }
 
-    /// The stopped timer of a sleeping replica.
+    /// The stopped timer of a quiesced replica.
     pub(crate) fn resumed(guard: &VoteGuard) -> Self {
         Self {
             deadline: Mono::MAX,
@@ -85,7 +85,7 @@ impl ElectionTimer {
         self.deadline = now + self.prng.duration(min, max) + step_back;
     }
 
-    /// Starts the timer after a sleep, counted from when the leader was last heard of.
+    /// Starts the timer after quiescence, counted from when the leader was last heard of.
     pub(crate) fn resume(&mut self, config: &Config, heard: Mono) {
         self.restart(config, heard);
     }
@@ -98,8 +98,8 @@ impl ElectionTimer {
     }
 
     /// Sets a short timeout for a pre-vote. A voter that heard from the leader slightly later than
-    /// this replica refuses at first, and a pre-vote changes nothing at the voters, so it is
-    /// retried soon. The wait grows up to the full timeout (Raft §5.2).
+    /// this replica rejects the request at first, and a pre-vote changes nothing at the voters, so
+    /// it is retried soon. The wait grows up to the full timeout (Raft §5.2).
     pub(crate) fn begin_campaign(&mut self, config: &Config, now: Mono) {
         self.wait_fraction(config, now, 8);
         self.campaigns = self.campaigns.saturating_add(1);

@@ -57,7 +57,7 @@ impl LeadershipTransfer {
         self.deadline
     }
 
-    /// Ends the transfer and returns the proposal id for the answer to the host.
+    /// Ends the transfer and returns the proposal id for the response to the host.
     pub(crate) const fn into_proposal(self) -> ProposalId {
         self.proposal
     }

@@ -67,7 +67,7 @@ impl Recent {
             bytes += entry.size();
             batch.push(entry);
             if bytes >= PIECE_BYTES.get() {
-                // `collect` allocates exactly the room that the batch needs.
+                // `collect` allocates exactly the capacity that the batch needs.
                 recent.append(batch.drain(..).collect(), false);
                 bytes = 0;
             }

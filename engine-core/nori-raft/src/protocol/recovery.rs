@@ -1,4 +1,4 @@
-//! An operator's request to continue without a majority, and why a replica refuses it.
+//! An operator's request to continue without a majority, and why a replica rejects it.
 
 use alloc::vec::Vec;
 

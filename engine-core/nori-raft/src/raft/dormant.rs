@@ -1,7 +1,7 @@
-//! The compact form of a sleeping replica.
+//! The compact form of a quiesced replica.
 //!
 //! **Invariant: packing and unpacking a replica does not change its behaviour.** The whole log of a
-//! sleeping replica is committed, applied and, if it leads, held by every peer. So besides its
+//! quiesced replica is committed, applied and, if it leads, held by every peer. So besides its
 //! settings it needs only the bounds of its log and of the terms in it, its term, vote and leader,
 //! the members, the lease that it supports, and the numbers of its next round and write. When it
 //! wakes, it starts at the end of its log like a restarted replica, but remembers its leader and
@@ -48,7 +48,7 @@ impl Common {
     }
 }
 
-/// A sleeping replica, without what can be derived from the rest.
+/// A quiesced replica, without what can be derived from the rest.
 #[derive(Debug)]
 pub(crate) struct Dormant {
     now: Mono,
@@ -77,7 +77,7 @@ pub(crate) struct Dormant {
 }
 
 impl Dormant {
-    /// The compact form of `raft`; `None` unless it sleeps and has nothing under way.
+    /// The compact form of `raft`; `None` unless it is quiesced and has nothing under way.
     pub(crate) fn pack(raft: &Raft, common: &Common) -> Option<Self> {
         if !raft.is_quiescent() || !raft.outbox.is_empty() || raft.applier.installing().is_some() {
             return None;
@@ -141,7 +141,7 @@ impl Dormant {
         (self.configuration.as_deref()).unwrap_or(&common.configuration)
     }
 
-    /// Rebuilds the replica, still asleep.
+    /// Rebuilds the replica, still quiesced.
     pub(crate) fn unpack(&self, common: &Common) -> Raft {
         let settings = Config {
             priority: self.priority,

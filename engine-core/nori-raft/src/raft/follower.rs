@@ -114,7 +114,7 @@ impl Raft {
         }
     }
 
-    /// Drops the entries at and above `from`. Returns whether the configuration in force changed.
+    /// Drops the entries at and above `from`. Returns whether the active configuration changed.
     pub(super) fn truncate(&mut self, from: LogIndex) -> bool {
         self.log.truncate(from);
         self.repair.truncate(from);
@@ -122,7 +122,7 @@ impl Raft {
         self.membership.truncate(from)
     }
 
-    /// Tells the leader how much of its log this replica has. If `all` is set, the answer waits
+    /// Tells the leader how much of its log this replica has. If `all` is set, the response waits
     /// until everything received is durable. Otherwise it reports the currently durable index.
     pub(super) fn acknowledge(&mut self, round: u64, all: bool) {
         if !matches!(self.role, RoleState::Follower) {
@@ -142,7 +142,7 @@ impl Raft {
         self.reply(ack.needs, AppendReply { round, outcome });
     }
 
-    /// Answers the leader once the write `needs` is durable.
+    /// Responds to the leader once the write `needs` is durable.
     fn reply(&mut self, needs: u64, reply: AppendReply) {
         // Even a rejection counts as support for the leader. A replica that may have forgotten a
         // vote in a later term must not support the leader.

@@ -49,7 +49,7 @@ impl LeaderState {
 
 impl Raft {
     /// A quorum voted for this replica: opens its term with a no-op (dissertation §6.4), or with
-    /// the founding configuration if the log has none (dissertation §4.4). If an operator made it
+    /// the initial configuration if the log has none (dissertation §4.4). If an operator made it
     /// lead alone, it opens its term with the configuration in which only it votes.
     pub(super) fn become_leader(&mut self) {
         assert!(
@@ -82,7 +82,7 @@ impl Raft {
         self.confirm_rounds();
     }
 
-    /// Appends a command, or refuses it.
+    /// Appends a command, or rejects it.
     pub(super) fn propose(&mut self, proposal: ProposalId, command: Bytes) {
         let size = command.len() as u64;
         let reason = match &self.role {
@@ -140,7 +140,7 @@ impl Raft {
         version
     }
 
-    /// If the heartbeat is due, begins a new round, or steps down if no quorum answers.
+    /// If the heartbeat is due, begins a new round, or steps down if no quorum responds.
     pub(super) fn heartbeat(&mut self) {
         let RoleState::Leader(leader) = &mut self.role else {
             return;

@@ -1,7 +1,7 @@
 //! How a leader changes the members of the group.
 //!
 //! **Invariant: one change at a time, and none before the leader knows what is committed.** A
-//! change is refused while another one is uncommitted or joint (dissertation §4.1), and before an
+//! change is rejected while another one is uncommitted or joint (dissertation §4.1), and before an
 //! entry of the leader's own term is committed. Otherwise two leaders could each have an
 //! uncommitted configuration, with majorities that share no voter (Ongaro, raft-dev, 10 July 2015).
 //! A leader that is no longer a voter leads, without counting itself, until that configuration is
@@ -14,7 +14,7 @@ use super::role::RoleState;
 use crate::protocol::{MembershipChange, Output, Payload, ProposalId, Refusal};
 
 impl Raft {
-    /// Appends another configuration, or refuses to.
+    /// Appends another configuration, or rejects the request.
     pub(super) fn change_membership(&mut self, proposal: ProposalId, change: &MembershipChange) {
         let next = match &self.role {
             RoleState::Leader(leader) if leader.transfer.is_some() => Err(Refusal::Transferring),
@@ -35,7 +35,7 @@ impl Raft {
         }
     }
 
-    /// Another configuration is in force: a leader replicates to its members.
+    /// The active configuration changed: a leader replicates to its members.
     pub(super) fn update_peers(&mut self) {
         if let RoleState::Leader(leader) = &mut self.role {
             let (members, round) = (self.membership.current(), leader.reads.round());

@@ -30,7 +30,7 @@ pub(super) fn count_old_vote(raft: &Raft) -> Option<Term> {
     breaks(Mutant::CountsOldVotes).then_some(raft.term)
 }
 
-/// Votes and campaigns with a damaged log.
+/// Votes and campaigns with a corrupt log.
 pub(super) fn votes_while_damaged() -> bool {
     breaks(Mutant::VotesWhileDamaged)
 }
@@ -60,14 +60,14 @@ pub(super) fn trusts_clock() -> bool {
     breaks(Mutant::LeaseOutlivesPause)
 }
 
-/// Answers a read immediately although it was `queued` for a heartbeat round.
+/// Serves a read immediately although it was `queued` for a heartbeat round.
 pub(super) fn answer_without_round(raft: &mut Raft, queued: bool) {
     if queued && breaks(Mutant::ReadWithoutARound) {
         raft.confirm_rounds();
     }
 }
 
-/// Answers a read at a follower by its own commit index. Returns whether it did.
+/// Serves a read at a follower by its own commit index. Returns whether it did.
 pub(super) fn answer_without_leader(raft: &mut Raft, read: ReadId) -> bool {
     let answers = breaks(Mutant::FollowerDoesNotAsk);
     if answers {
@@ -77,7 +77,7 @@ pub(super) fn answer_without_leader(raft: &mut Raft, read: ReadId) -> bool {
     answers
 }
 
-/// Sleeps while a follower lacks entries.
+/// Quiesces while a follower lacks entries.
 pub(super) fn sleeps_while_lagging() -> bool {
     breaks(Mutant::SleepsWhileBehind)
 }

@@ -1,4 +1,4 @@
-//! Decides when a replica may sleep, and stops and restarts its timers and lease.
+//! Decides when a replica may quiesce, and stops and restarts its timers and lease.
 
 use norikv_types::{Mono, NodeId, Term, Version};
 
@@ -49,8 +49,8 @@ impl Raft {
         }
     }
 
-    /// The heartbeat is due: if the group is idle, asks the peers to sleep instead. Returns whether
-    /// it did.
+    /// The heartbeat is due: if the group is idle, asks the peers to quiesce instead. Returns
+    /// whether it did.
     pub(super) fn ask_to_quiesce(&mut self) -> bool {
         if !self.quiescence.is_idle(&self.config, self.now) || !self.leader_may_sleep() {
             return false;
@@ -65,13 +65,13 @@ impl Raft {
                 .send(to, term, Body::Quiesce(Quiesce { at, round }));
         }
         self.quiescence.request(round);
-        // A sole voter is its own quorum. Without this, no answer would ever confirm the round, and
-        // later reads would wait for it.
+        // A sole voter is its own quorum. Without this, no response would ever confirm the round,
+        // and later reads would wait for it.
         self.confirm_rounds();
         true
     }
 
-    /// Handles the leader's request to sleep, which was validated as an append.
+    /// Handles the leader's request to quiesce, which was validated as an append.
     pub(super) fn receive_quiesce(&mut self, from: NodeId, term: Term, quiesce: Quiesce) {
         let Quiesce { at, round } = quiesce;
         // The request is out of date if the leader has begun a later round.
@@ -114,7 +114,7 @@ impl Raft {
     fn fall_asleep(&mut self) {
         self.quiescence.fall_asleep();
         if let RoleState::Leader(leader) = &mut self.role {
-            // No heartbeat round renews the lease during sleep.
+            // No heartbeat round renews the lease during quiescence.
             leader.reads.end_lease();
         }
         self.outbox.event(Event::Quiesced { term: self.term });

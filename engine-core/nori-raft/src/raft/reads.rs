@@ -1,4 +1,4 @@
-//! Passes reads to the leader's or the follower's side, and sends their answers.
+//! Passes reads to the leader's or the follower's side, and sends their responses.
 
 use norikv_types::{LogIndex, NodeId};
 
@@ -48,14 +48,14 @@ impl Raft {
         question: ReadIndex,
         index: LogIndex,
     ) {
-        // No read waits for an earlier leader: they were refused when the leader changed.
+        // No read waits for an earlier leader: they were rejected when the leader changed.
         if self.leader == Some(from) {
             self.follower_reads
                 .answered(question, index, &mut self.outbox);
         }
     }
 
-    /// Counts answers to rounds; renews the lease and answers the reads that are confirmed.
+    /// Counts responses to rounds; renews the lease and serves the reads that are confirmed.
     pub(super) fn confirm_rounds(&mut self) {
         let own = self.config.id;
         let RoleState::Leader(leader) = &mut self.role else {

@@ -111,7 +111,7 @@ impl Raft {
         self.send(to, Body::Entries(piece));
     }
 
-    /// A peer's answer: entries that this replica lost.
+    /// A peer's response: entries that this replica lost.
     pub(super) fn receive_piece(&mut self, from: NodeId, term: Term, piece: &LogPiece) {
         let from_leader = term == self.term && self.leader == Some(from);
         let leader_term = from_leader.then_some(term);

@@ -46,7 +46,7 @@ impl Raft {
         self.outbox.event(Event::TermChanged { term });
     }
 
-    /// Takes another role. A leader's reads that got no answer are refused.
+    /// Takes another role. A leader's pending reads are rejected.
     pub(super) fn set_role(&mut self, role: RoleState) {
         let before = self.role();
         let old = core::mem::replace(&mut self.role, role);

@@ -3,7 +3,7 @@
 //! **Invariant: nothing is handed out for application while a snapshot is being installed, and the
 //! state never goes back.** The data does not pass through the machine: the leader's host exports
 //! and sends it, the follower's host receives and installs it. A snapshot at or below the commit
-//! index is ignored, unless it covers missing entries of a damaged log. After an installation the
+//! index is ignored, unless it covers missing entries of a corrupt log. After an installation the
 //! log is kept if it contains the snapshot's last entry, and dropped if not.
 
 use norikv_types::{LogIndex, NodeId, Term};

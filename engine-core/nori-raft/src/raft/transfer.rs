@@ -9,7 +9,7 @@ use crate::election::LeadershipTransfer;
 use crate::protocol::{Body, ProposalId, Refusal};
 
 impl Raft {
-    /// Hands the leadership to `to`, or refuses to.
+    /// Hands the leadership to `to`, or rejects the request.
     pub(super) fn transfer(&mut self, proposal: ProposalId, to: NodeId) {
         let eligible = self.membership.current().can_lead(to);
         let reason = match &mut self.role {

@@ -1,6 +1,6 @@
 //! Checks a peer's message before anything changes.
 //!
-//! **Invariant: a message that no correct peer sends is refused whole, its term included.**
+//! **Invariant: a message that no correct peer sends is rejected as a whole, its term included.**
 
 use norikv_types::{NodeId, Term, Version};
 
@@ -150,7 +150,7 @@ impl Raft {
     }
 
     /// # Errors
-    /// An answer to a round that has not begun.
+    /// A response to a round that has not begun.
     pub(super) fn check_round(&self, round: u64) -> Result<(), Misuse> {
         match &self.role {
             RoleState::Leader(leader) if round > leader.reads.round() => {

@@ -15,14 +15,14 @@ use norikv_types::{LogIndex, Mono, NodeId, Prng};
 use super::mutants;
 use crate::protocol::{Config, Outbox, Output, ReadId, ReadIndex, Refusal};
 
-/// Reads that wait for the leader's answer.
+/// Reads that wait for the leader's response.
 #[derive(Debug)]
 pub(crate) struct FollowerReads {
     /// Drawn when the replica started.
     nonce: u64,
     /// Number of the newest question; 0: none.
     asked: u64,
-    /// The newest one that was answered.
+    /// The newest one that received a response.
     answered: u64,
     asked_at: Mono,
     /// Ordered by arrival, so question numbers never decrease.
@@ -58,7 +58,7 @@ impl FollowerReads {
         self.waiting.shrink_to_fit();
     }
 
-    /// When to ask again, if no answer comes.
+    /// When to ask again, if no response comes.
     pub(crate) fn deadline(&self, config: &Config) -> Option<Mono> {
         (!self.is_idle()).then(|| self.asked_at + config.heartbeat_interval)
     }
@@ -90,7 +90,7 @@ impl FollowerReads {
         })
     }
 
-    /// The leader answered `question`: serves the reads that came before it.
+    /// The leader responded to `question`: serves the reads that came before it.
     pub(crate) fn answered(&mut self, question: ReadIndex, index: LogIndex, outbox: &mut Outbox) {
         if question.nonce != self.nonce {
             return;
@@ -102,7 +102,8 @@ impl FollowerReads {
         }
     }
 
-    /// The leader changed to `leader`, so no answer will come: refuses the reads that wait for one.
+    /// The leader changed to `leader`, so no response will come: rejects the reads that wait for
+    /// one.
     pub(crate) fn refuse_all(&mut self, leader: Option<NodeId>, outbox: &mut Outbox) {
         for Waiting { read, .. } in self.waiting.drain(..) {
             outbox.push(Output::ReadRefused {

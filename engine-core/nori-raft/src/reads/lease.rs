@@ -1,10 +1,10 @@
 //! The leader's lease, during which reads need no round of heartbeats.
 //!
-//! **Invariant: while a lease holds no other leader can exist.** A follower that answered a round
-//! ignores candidates for the minimum election timeout after it received the round, which was after
-//! the leader sent it. So the lease counts from the *send* time of the newest round that a quorum
-//! answered, and is shorter than that timeout by the clock drift allowed (dissertation §6.4.1). It
-//! ends when the leader steps down, and when the leader's clock may be unreliable.
+//! **Invariant: while a lease holds no other leader can exist.** A follower that acknowledged a
+//! round ignores candidates for the minimum election timeout after it received the round, which was
+//! after the leader sent it. So the lease counts from the *send* time of the newest round that a
+//! quorum acknowledged, and is shorter than that timeout by the clock drift allowed (dissertation
+//! §6.4.1). It ends when the leader steps down, and when the leader's clock may be unreliable.
 
 use alloc::collections::VecDeque;
 use core::time::Duration;
@@ -40,7 +40,7 @@ impl Lease {
         self.sent.push_back((round, now));
     }
 
-    /// A quorum answered `round`.
+    /// A quorum acknowledged `round`.
     pub(super) fn confirm(&mut self, round: u64) {
         while let Some(&(sent_round, at)) = self.sent.front()
             && sent_round <= round

@@ -4,7 +4,7 @@ use norikv_types::{Mono, Mutant, breaks};
 
 use super::LeaderReads;
 
-/// Answers reads before an entry of this term is committed.
+/// Serves reads before an entry of this term is committed.
 pub(super) fn reads_before_first_commit() -> bool {
     breaks(Mutant::ReadBeforeFirstCommit)
 }

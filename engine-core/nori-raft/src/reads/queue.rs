@@ -1,6 +1,6 @@
 //! Linearizable reads at the leader: rounds of heartbeats confirm them.
 //!
-//! **Invariant: without a lease, a read is answered only after a quorum has confirmed the leader
+//! **Invariant: without a lease, a read is served only after a quorum has confirmed the leader
 //! since the read arrived, and with an index at or above everything committed before it arrived**
 //! (dissertation §6.4). The index is known only once an entry of this term is committed. Rounds are
 //! numbered. A read waits for the next round to begin, and one round confirms all reads that wait
@@ -20,7 +20,7 @@ use crate::protocol::{ReadId, ReadIndex};
 pub(super) struct ReadQueue {
     /// Newest round begun; 0: none.
     round: u64,
-    /// Newest round that a quorum answered.
+    /// Newest round that a quorum acknowledged.
     confirmed: u64,
     /// Arrived before an entry of this term was committed.
     deferred: Vec<ReadOrigin>,
@@ -111,7 +111,7 @@ impl ReadQueue {
         self.round
     }
 
-    /// A quorum answered `round`. True if no later round was confirmed before.
+    /// A quorum acknowledged `round`. True if no later round was confirmed before.
     pub(super) const fn confirm(&mut self, round: u64) -> bool {
         if round <= self.confirmed {
             return false;
@@ -136,7 +136,7 @@ impl ReadQueue {
         self.round
     }
 
-    /// Returns all unanswered local reads. Other replicas refuse their own reads when the leader
+    /// Returns all pending local reads. Other replicas reject their own reads when the leader
     /// changes.
     pub(super) fn into_unanswered(self) -> impl Iterator<Item = ReadId> {
         let waiting = self.waiting.into_iter().map(|waiting| waiting.origin);

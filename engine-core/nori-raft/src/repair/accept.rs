@@ -150,7 +150,7 @@ fn evaluate_offer(
     } else if entry.index < hole.up_to || above.is_none() || after <= commit_index {
         Verdict::Filled
     } else {
-        // The last entry of the stretch: the entry after it must be the same here and in the
+        // The last entry of the range: the entry after it must be the same here and in the
         // sender's log, or parts of two logs would be joined.
         match offer.next.filter(|next| next.index == after) {
             Some(next) if Some(next.term) == above => Verdict::Filled,

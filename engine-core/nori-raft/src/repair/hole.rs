@@ -1,8 +1,8 @@
-//! A stretch of a log that cannot be read, and what is known of it.
+//! A range of a log that cannot be read, and what is known of it.
 
 use norikv_types::{LogIndex, Term};
 
-/// A stretch of entries that cannot be read.
+/// A range of entries that cannot be read.
 #[derive(Debug)]
 pub(super) struct Hole {
     /// The first entry that has not been rewritten durably yet.
@@ -18,7 +18,7 @@ pub(super) struct Hole {
     pub(super) write: u64,
 }
 
-/// What is known of the last entry of a stretch whose term is unknown.
+/// What is known of the last entry of a range whose term is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum HoleEnd {
     /// Nothing, and no peer was asked.

@@ -1,4 +1,4 @@
-//! Requests for lost entries, and the pieces of log that answer them.
+//! Requests for lost entries, and the pieces of log that are sent in response.
 
 use norikv_types::{NodeId, Term, Version};
 
@@ -8,7 +8,7 @@ use crate::protocol::{
 };
 
 /// # Errors
-/// A stretch that is empty or out of range.
+/// The range is empty, or has an invalid index.
 pub(crate) fn check_fetch(wanted: IndexRange) -> Result<(), Misuse> {
     let is_sound = wanted.from.0 > 0 && wanted.from <= wanted.up_to && wanted.up_to <= INDEX_MAX;
     is_sound.then_some(()).ok_or(Misuse::OutOfRange)
@@ -36,7 +36,7 @@ pub(crate) fn check_piece(term: Term, piece: &LogPiece) -> Result<(), Misuse> {
     }
 }
 
-/// The first entries of `wanted`, for `peer`. `None` if the stretch is empty, or if the host has to
+/// The first entries of `wanted`, for `peer`. `None` if the range is empty, or if the host has to
 /// read the entries back first.
 pub(crate) fn read_piece(
     peer: NodeId,

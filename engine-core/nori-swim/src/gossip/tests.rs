@@ -4,7 +4,7 @@ use norikv_types::Mutant;
 
 use super::*;
 
-/// Sends one packet with room for `capacity` rumours.
+/// Sends one packet with space for `capacity` rumours.
 fn packet(gossip: &mut Gossip, bound: u32, capacity: usize) -> Vec<u64> {
     let mut sent = vec![];
     gossip.take(bound, |node, _| {

@@ -115,7 +115,7 @@ impl Swim {
         self.table.set(refuted);
         self.spread(now, self.config.id, None);
         if claim.state == MemberState::Suspect {
-            // Another member got no answer from this node (Lifeguard §III).
+            // Another member got no response from this node (Lifeguard §III).
             self.update_health(|health| health.worsen(1));
         }
         self.overridden_count += u32::from(is_other_process);

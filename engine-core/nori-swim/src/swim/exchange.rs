@@ -3,7 +3,7 @@
 //!
 //! Two nodes reconcile their tables like this: A sends the digest of its table. B, whose digest
 //! differs, sends its table in pieces, each with everything that B knows of a range of ids. A
-//! applies each piece and answers with its newer records in that range. Each packet is useful on
+//! applies each piece and responds with its newer records in that range. Each packet is useful on
 //! its own, and the next exchange makes up for lost ones.
 
 use alloc::collections::BTreeSet;
@@ -23,12 +23,12 @@ pub(super) struct Joining {
     seeds: Vec<NodeId>,
     answered: bool,
     attempts: u32,
-    /// When to ask again; `None` if there is no seed or one has answered.
+    /// When to ask again; `None` if there is no seed or one has responded.
     pub(super) retry_at: Option<Mono>,
 }
 
 impl Joining {
-    /// Drops the seeds that `belongs` refuses.
+    /// Drops the seeds that `belongs` rejects.
     pub(super) fn retain_seeds(&mut self, belongs: impl Fn(&NodeId) -> bool) {
         self.seeds.retain(belongs);
         if self.seeds.is_empty() {
@@ -121,7 +121,7 @@ impl Swim {
         self.ask_to_join(self.joining.seeds.clone());
     }
 
-    /// Sends a join to at most [`SEEDS_AT_ONCE`] of `seeds`, since each answers with its whole
+    /// Sends a join to at most [`SEEDS_AT_ONCE`] of `seeds`, since each responds with its whole
     /// table.
     fn ask_to_join(&mut self, mut seeds: Vec<NodeId>) {
         if seeds.len() > SEEDS_AT_ONCE {
@@ -165,7 +165,7 @@ impl Swim {
         }
     }
 
-    /// Answers a join with everything this node knows.
+    /// Responds to a join with everything this node knows.
     pub(super) fn answer_join(&mut self, from: NodeId) {
         let pieces = self.pieces(from, self.table.iter(), false);
         self.send_all(from, pieces);
@@ -191,7 +191,7 @@ impl Swim {
         if !self.joining.answered && self.joining.seeds.binary_search(&from).is_ok() {
             self.joining.answered = true;
             self.joining.retry_at = None;
-            // Packets of the answer to the join may be lost, so compare tables again soon.
+            // Packets of the response to the join may be lost, so compare tables again soon.
             self.sync_at = now + self.config.probe_interval;
             self.emit(Event::Joined { seed: from });
         }

@@ -47,7 +47,7 @@ impl Swim {
 
     /// Pings a silent target again, under the same sequence, so that an ack to any ping counts.
     /// With a single ping, a lossy network would have live members suspected all the time, and the
-    /// suspicions and refutations would leave no room for other news.
+    /// suspicions and refutations would leave no space for other news.
     fn ping_again(&mut self, now: Mono) {
         let Some(probe) = &mut self.prober.current else {
             return;

@@ -247,7 +247,7 @@ fn mutant_drops_the_indirect_ack() {
     assert_eq!(sent, [], "nobody hears of it");
 }
 
-/// Lifeguard §III: a proxy that gets no answer says so, before the asker's period is over.
+/// Lifeguard §III: a proxy that gets no response says so, before the asker's period is over.
 #[test]
 fn proxy_nacks_on_timeout_and_still_forwards_a_late_ack() {
     let mut rig = Rig::new(3);

@@ -12,7 +12,7 @@ struct Probed {
 }
 
 impl Probed {
-    /// Answers only ping number `heard`, counted from 1; all indirect pings are lost.
+    /// Acks only ping number `heard`, counted from 1; all indirect pings are lost.
     fn run(rig: &mut Rig, heard: usize) -> Self {
         let (target, sequence) = rig.until_ping();
         let (began, period_end) = (rig.now, rig.swim.prober.period_end);
