@@ -40,6 +40,9 @@ pub struct Config {
     /// The maximum entry bytes in flight to one peer. One message is always allowed.
     pub inflight_bytes_max: u64,
     /// The maximum entry bytes in one message. One entry is always allowed.
+    ///
+    /// On an ordered connection a heartbeat waits for the message before it, so the link must carry
+    /// a message well within `election_timeout_min`. The default takes 52 ms at 10 Mbit/s.
     pub append_bytes_max: u32,
     /// The maximum command bytes above a leader's commit index. One command is always allowed.
     pub uncommitted_bytes_max: u64,
@@ -69,8 +72,8 @@ pub struct Config {
 
 impl Config {
     /// Settings for a local network: elections after 150–300 ms, heartbeats every 50 ms, 1 % drift,
-    /// 256 messages and 8 MiB under way to a peer, 1 MiB a message, 64 MiB uncommitted, 1 MiB in
-    /// memory, 8 MiB handed out for application, 4 MiB a write.
+    /// 256 messages and 8 MiB in flight to a peer, 64 KiB per message, 64 MiB uncommitted, 1 MiB in
+    /// memory, 8 MiB handed out for application, 4 MiB per write.
     #[must_use]
     pub fn new(id: NodeId, founders: impl IntoIterator<Item = NodeId>, seed: u64) -> Self {
         Self {
@@ -83,7 +86,7 @@ impl Config {
             clock_drift_ppm: 10_000,
             inflight_messages_max: 256,
             inflight_bytes_max: 8 << 20,
-            append_bytes_max: 1 << 20,
+            append_bytes_max: 64 << 10,
             uncommitted_bytes_max: 64 << 20,
             quiesce_after: None,
             recent_bytes_max: 1 << 20,

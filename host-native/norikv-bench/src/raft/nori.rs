@@ -39,7 +39,9 @@ struct NoriTrio {
 /// Builds a group and elects its first replica as the leader.
 pub(super) fn build(seed: u64, log_bytes: usize) -> Result<Box<dyn Trio>> {
     let replica = |id: u64| -> Result<Replica> {
-        let config = Config::new(NodeId(id), (1..=3).map(NodeId), seed * 3 + id);
+        let mut config = Config::new(NodeId(id), (1..=3).map(NodeId), seed * 3 + id);
+        // The same limit as raft-rs gets.
+        config.append_bytes_max = 1 << 20;
         Ok(Replica {
             raft: Raft::new(config, Restored::fresh(), Mono::ZERO)?,
             log: uncounted(|| Payloads::new(1, log_bytes)),

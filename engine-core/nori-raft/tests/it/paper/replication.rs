@@ -221,6 +221,23 @@ fn append_respects_the_size_limit_but_carries_at_least_one_entry() {
 }
 
 #[test]
+fn default_append_crosses_a_slow_link_within_the_election_timeout() {
+    const COMMAND_BYTES: usize = 10_000;
+    let mut bench = Bench::leader(3);
+    for number in 0..100 {
+        bench.input(Input::Propose {
+            proposal: ProposalId(number),
+            command: vec![0; COMMAND_BYTES].into(),
+        });
+    }
+    let appends = appends_to(&bench.receive(2, 1, accepted(1, 1, 1)), 2);
+    let entries = appends.iter().map(|(_, count, _)| *count).max().unwrap();
+    // 10 Mbit/s are 10 bits per microsecond.
+    let micros = (entries * COMMAND_BYTES * 8 / 10) as u128;
+    assert!(micros < bench.config.election_timeout_min.as_micros() / 2);
+}
+
+#[test]
 fn proposals_beyond_the_uncommitted_bytes_are_refused_until_some_are_committed() {
     let mut bench = Bench::build(3, Restored::fresh(), |config| {
         config.uncommitted_bytes_max = 16;
