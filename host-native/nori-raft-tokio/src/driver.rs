@@ -2,8 +2,10 @@
 //!
 //! **Invariant: the loop never waits for a disk, a peer or the state machine.**
 
+mod contact;
 mod peers;
 mod requests;
+mod retention;
 
 use std::collections::VecDeque;
 use std::sync::mpsc::Sender;
@@ -11,8 +13,8 @@ use std::{iter, mem};
 
 use nori_env::{Entropy, OsEntropy};
 use nori_raft::{
-    Bytes, Event, Input, LogIndex, MembershipChange, Mono, NodeId, Output, ProposalId, Raft,
-    ReadId, ReadMode, Restored, Role, SnapshotMeta, Term,
+    Bytes, Event, Input, LogIndex, MembershipChange, Mono, NodeId, Output, PeerState, ProposalId,
+    Raft, ReadId, ReadMode, Restored, Role, SnapshotMeta, Term,
 };
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
@@ -27,7 +29,9 @@ use crate::proposal::RequestId;
 use crate::status::Phase;
 use crate::worker::Report;
 use crate::{Config, Error, ErrorKind, Status};
+use contact::Contacts;
 use requests::{Doubt, Requests, Stage};
+use retention::Retention;
 
 pub(crate) use peers::Peers;
 pub(crate) use requests::Request;
@@ -36,6 +40,8 @@ pub(crate) struct Driver<R> {
     config: Config,
     raft: Raft,
     peers: Peers,
+    contacts: Contacts,
+    retention: Retention,
     requests: Requests<R>,
     log: Sender<LogTask>,
     applier: Sender<ApplyTask>,
@@ -81,6 +87,8 @@ impl<R> Driver<R> {
             config,
             raft,
             peers,
+            contacts: Contacts::default(),
+            retention: Retention::default(),
             requests: Requests::new(),
             log,
             applier,
@@ -266,6 +274,11 @@ impl<R> Driver<R> {
                 self.peers.connected(peer);
             }
             Arrival::Frame(from, frame) => self.handle_frame(from, frame)?,
+            Arrival::Receiving(from) => {
+                if let Some(message) = self.contacts.repeat(from) {
+                    self.handle_frame(from, Frame::Raft(message))?;
+                }
+            }
             Arrival::Snapshot {
                 from,
                 term,
@@ -292,7 +305,10 @@ impl<R> Driver<R> {
         match frame {
             Frame::Removed => return Err(Error::removed(self.config.id)),
             _ if self.peers.roster.has_removed(from) => _ = self.peers.send(from, &Frame::Removed),
-            Frame::Raft(message) => self.input(Input::Receive { from, message }),
+            Frame::Raft(message) => {
+                self.contacts.received(from, &message);
+                self.input(Input::Receive { from, message });
+            }
             Frame::Propose { id, term, command } => {
                 if !self.propose(from, id, term, command) {
                     self.refuse(from, id, term);
@@ -329,14 +345,10 @@ impl<R> Driver<R> {
                     self.requests.answer(id, outcome);
                 }
             }
-            // A peer that is getting a snapshot needs the entries after it.
-            Report::SnapshotTaken { .. } if !self.transfers.is_empty() => {}
             // The entries since the previous snapshot stay, for peers that lag a little.
-            Report::SnapshotTaken { previous } => {
-                self.input(Input::Compact(previous.index));
-                _ = self.log.send(LogTask::Release(previous.index));
-            }
+            Report::SnapshotTaken { previous } => self.release_log(previous.index),
             Report::Exported { to, last, file } => {
+                (self.retention).exported(file.metadata().map_or(0, |file| file.len()));
                 // The receiver takes the sender for the leader of the term.
                 let route = self
                     .peers
@@ -363,6 +375,15 @@ impl<R> Driver<R> {
         Ok(())
     }
 
+    /// Releases the log up to `index`, unless a peer that gets a snapshot needs it afterwards.
+    fn release_log(&mut self, index: LogIndex) {
+        let (peers, now) = (self.raft.status().peers, self.now());
+        if self.transfers.is_empty() && self.retention.may_release(index, &peers, now) {
+            self.input(Input::Compact(index));
+            _ = self.log.send(LogTask::Release(index));
+        }
+    }
+
     /// Carries out Raft's outputs. A worker that takes no tasks has reported its failure.
     fn drain(&mut self) {
         while let Some(output) = self.raft.poll_output() {
@@ -372,7 +393,9 @@ impl<R> Driver<R> {
                         self.peers.log_reset();
                     }
                     self.peers.appended(&persist.entries);
-                    self.unwritten_bytes += log_worker::size(&persist);
+                    let bytes = log_worker::size(&persist);
+                    self.unwritten_bytes += bytes;
+                    self.retention.appended(bytes);
                     _ = self.log.send(LogTask::Persist(persist));
                 }
                 Output::FetchEntries {
@@ -441,6 +464,10 @@ impl<R> Driver<R> {
                 self.peers
                     .send(peer, &Frame::LostEntries { term, acknowledged });
             }
+            Event::PeerStateChanged {
+                peer,
+                state: PeerState::Snapshot,
+            } => self.retention.needs_snapshot(peer),
             Event::LeaderChanged { leader, term } => {
                 tracing::info!(member = %self.config.id, ?leader, %term, "the leader changed");
             }

@@ -17,6 +17,8 @@ pub(crate) enum Arrival {
     /// A member of this group has connected.
     Connected(Peer),
     Frame(NodeId, wire::Frame),
+    /// A frame of this member is arriving slowly.
+    Receiving(NodeId),
     /// A snapshot has arrived, and is verified and synced.
     Snapshot {
         from: NodeId,

@@ -9,7 +9,7 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::JoinSet;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::wire::{self, Admission, Hello, Introduction, Route};
 use super::{Arrival, transfer};
@@ -125,7 +125,16 @@ impl Listener {
                 .await;
         }
         loop {
-            let frame = wire::read(&mut reader, wire::FRAME_BYTES_MAX).await?;
+            let mut last_report = Instant::now();
+            let progress = || {
+                if last_report.elapsed() >= self.config.heartbeat_interval() {
+                    last_report = Instant::now();
+                    // If the inbox is full, the next bytes report it.
+                    _ = self.inbox.try_send(Arrival::Receiving(from));
+                }
+            };
+            let frame =
+                wire::read_with_progress(&mut reader, wire::FRAME_BYTES_MAX, progress).await?;
             self.deliver(Arrival::Frame(from, frame)).await?;
         }
     }

@@ -112,14 +112,33 @@ pub(super) async fn read<T: DeserializeOwned>(
     from: &mut (impl AsyncRead + Unpin),
     bytes_max: u32,
 ) -> io::Result<T> {
+    read_with_progress(from, bytes_max, || {}).await
+}
+
+/// Calls `progress` whenever more bytes have arrived, but not yet the whole value.
+pub(super) async fn read_with_progress<T: DeserializeOwned>(
+    from: &mut (impl AsyncRead + Unpin),
+    bytes_max: u32,
+    mut progress: impl FnMut(),
+) -> io::Result<T> {
     let length = from.read_u32_le().await?;
     if length > bytes_max {
         return Err(io::Error::other(format!(
             "a frame of {length} bytes exceeds {bytes_max}"
         )));
     }
-    let mut bytes = vec![0; length as usize];
-    from.read_exact(&mut bytes).await?;
+    let (mut bytes, mut rest) = (
+        Vec::with_capacity(length as usize),
+        from.take(length.into()),
+    );
+    while rest.limit() > 0 {
+        if rest.read_buf(&mut bytes).await? == 0 {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+        if rest.limit() > 0 {
+            progress();
+        }
+    }
     postcard::from_bytes(&bytes).map_err(io::Error::other)
 }
 
@@ -137,7 +156,7 @@ pub(super) async fn in_time<T>(step: impl Future<Output = io::Result<T>>) -> io:
 
 const MAGIC: [u8; 8] = *b"NORIRFN1";
 const HELLO_BYTES_MAX: u32 = 64 << 10;
-/// An append has 1 MiB of entries or one command, and their encoding less than doubles that.
+/// An append has at most 1 MiB of entries or one command, and their encoding less than doubles that.
 pub(super) const FRAME_BYTES_MAX: u32 = 2 << 20;
 /// The receiver sends [`KEEP_ALIVE`] this often.
 pub(super) const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(1);

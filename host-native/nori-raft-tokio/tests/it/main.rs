@@ -7,4 +7,5 @@ mod directories;
 mod group;
 mod members;
 mod processes;
+mod slow;
 mod upgrades;
