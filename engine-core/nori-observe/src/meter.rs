@@ -3,6 +3,7 @@
 //! **Invariant: a snapshot is ordered by name, then labels, and no two of its series are the same.**
 //! The lock is taken to register and to read, never to record.
 
+use alloc::collections::btree_map::Entry;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::sync::Arc;
@@ -15,7 +16,20 @@ use crate::{Counter, Error, Gauge, Histogram, Kind, Sample, Unit, Value};
 
 /// A registry of metrics. Clones share the same registry.
 #[derive(Debug, Clone, Default)]
-pub struct Meter(Arc<Mutex<Registry>>);
+pub struct Meter {
+    registry: Arc<Mutex<Registry>>,
+    /// Added to every series that is registered through this value.
+    labels: Labels,
+    on_duplicate: OnDuplicate,
+}
+
+/// What a second registration of a series does.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum OnDuplicate {
+    #[default]
+    Fail,
+    Share,
+}
 
 #[derive(Debug, Default)]
 struct Registry {
@@ -47,6 +61,30 @@ impl Meter {
         Self::default()
     }
 
+    /// Returns a meter for the same registry that adds `labels` to every series it registers. Use it
+    /// to tell two instances apart, such as two stores in one process.
+    ///
+    /// # Errors
+    /// Returns an [`Error`] if a label is invalid, or if this meter already adds it.
+    pub fn with_labels(&self, labels: &[(&str, &str)]) -> Result<Self, Error> {
+        let labels = self.all_labels(labels)?;
+        Ok(Self {
+            labels,
+            ..self.clone()
+        })
+    }
+
+    /// Returns a meter for the same registry that responds to a second registration of a series
+    /// with a handle to that series, instead of [`Error::Duplicate`]. A library registers through
+    /// it, so that an instance that is closed and opened again continues its series.
+    #[must_use]
+    pub fn sharing_series(&self) -> Self {
+        Self {
+            on_duplicate: OnDuplicate::Share,
+            ..self.clone()
+        }
+    }
+
     /// Registers a counter. `name` must not end in `_total`, because encoders add that suffix.
     ///
     /// # Errors
@@ -58,10 +96,11 @@ impl Meter {
         help: &str,
         labels: &[(&str, &str)],
     ) -> Result<Counter, Error> {
-        let counter = Counter::default();
-        let handle = Handle::Counter(counter.clone());
-        self.register(name, help, Unit::AsNamed, labels, handle)?;
-        Ok(counter)
+        let handle = Handle::Counter(Counter::default());
+        match self.register(name, help, Unit::AsNamed, labels, handle)? {
+            Handle::Counter(counter) => Ok(counter),
+            _ => unreachable!("all series of a name have one kind"),
+        }
     }
 
     /// Registers a gauge with an initial value of 0.
@@ -70,10 +109,11 @@ impl Meter {
     /// Returns an [`Error`] if the name or a label is invalid, or if the metric conflicts with a
     /// registered one. No suffix is required or forbidden. The meter is unchanged.
     pub fn gauge(&self, name: &str, help: &str, labels: &[(&str, &str)]) -> Result<Gauge, Error> {
-        let gauge = Gauge::default();
-        let handle = Handle::Gauge(gauge.clone());
-        self.register(name, help, Unit::AsNamed, labels, handle)?;
-        Ok(gauge)
+        let handle = Handle::Gauge(Gauge::default());
+        match self.register(name, help, Unit::AsNamed, labels, handle)? {
+            Handle::Gauge(gauge) => Ok(gauge),
+            _ => unreachable!("all series of a name have one kind"),
+        }
     }
 
     /// Registers a histogram whose values are exported as recorded, such as sizes in bytes. Each
@@ -88,10 +128,7 @@ impl Meter {
         help: &str,
         labels: &[(&str, &str)],
     ) -> Result<Histogram, Error> {
-        let histogram = Histogram::new();
-        let handle = Handle::Histogram(histogram.clone());
-        self.register(name, help, Unit::AsNamed, labels, handle)?;
-        Ok(histogram)
+        self.register_histogram(name, help, Unit::AsNamed, labels)
     }
 
     /// Registers a histogram of durations, which are recorded in nanoseconds and exported in
@@ -106,16 +143,13 @@ impl Meter {
         help: &str,
         labels: &[(&str, &str)],
     ) -> Result<Histogram, Error> {
-        let histogram = Histogram::new();
-        let handle = Handle::Histogram(histogram.clone());
-        self.register(name, help, Unit::NanosecondsAsSeconds, labels, handle)?;
-        Ok(histogram)
+        self.register_histogram(name, help, Unit::NanosecondsAsSeconds, labels)
     }
 
     /// Returns the current value of every series, ordered by name and then by labels.
     #[must_use]
     pub fn snapshot(&self) -> Vec<Sample> {
-        let registry = self.0.lock();
+        let registry = self.registry.lock();
         let mut samples = Vec::new();
         for (name, family) in &registry.families {
             for (labels, handle) in &family.series {
@@ -131,6 +165,21 @@ impl Meter {
         samples
     }
 
+    fn register_histogram(
+        &self,
+        name: &str,
+        help: &str,
+        unit: Unit,
+        labels: &[(&str, &str)],
+    ) -> Result<Histogram, Error> {
+        let handle = Handle::Histogram(Histogram::new());
+        match self.register(name, help, unit, labels, handle)? {
+            Handle::Histogram(histogram) => Ok(histogram),
+            _ => unreachable!("all series of a name have one kind"),
+        }
+    }
+
+    /// Returns the handle of the series, which is `handle` unless the series is shared.
     fn register(
         &self,
         name: &str,
@@ -138,54 +187,62 @@ impl Meter {
         unit: Unit,
         labels: &[(&str, &str)],
         handle: Handle,
-    ) -> Result<(), Error> {
-        let kind = handle.kind();
-        check_name(name, kind, unit)?;
-        let labels = check_labels(labels)?;
-        self.0.lock().insert(name, help, unit, labels, handle)
+    ) -> Result<Handle, Error> {
+        check_name(name, handle.kind(), unit)?;
+        let labels = self.all_labels(labels)?;
+        let mut registry = self.registry.lock();
+        let family = registry.family(name, help, handle.kind(), unit)?;
+        match family.series.entry(labels) {
+            Entry::Vacant(entry) => Ok(entry.insert(handle).clone()),
+            Entry::Occupied(entry) => match self.on_duplicate {
+                OnDuplicate::Share => Ok(entry.get().clone()),
+                OnDuplicate::Fail => Err(Error::Duplicate(name.into())),
+            },
+        }
+    }
+
+    fn all_labels(&self, labels: &[(&str, &str)]) -> Result<Labels, Error> {
+        let own = (self.labels.iter()).map(|(name, value)| (name.as_str(), value.as_str()));
+        check_labels(&own.chain(labels.iter().copied()).collect::<Vec<_>>())
     }
 }
 
 impl Registry {
-    fn insert(
+    /// Returns the family of `name`, which is created if it does not exist.
+    fn family(
         &mut self,
         name: &str,
         help: &str,
+        kind: Kind,
         unit: Unit,
-        labels: Labels,
-        handle: Handle,
-    ) -> Result<(), Error> {
-        let kind = handle.kind();
-        if let Some(family) = self.families.get_mut(name) {
-            if family.kind != kind {
-                let registered = family.kind;
-                return Err(Error::KindMismatch {
-                    name: name.into(),
-                    registered,
-                });
+    ) -> Result<&mut Family, Error> {
+        match self.families.entry(name.into()) {
+            Entry::Occupied(entry) => {
+                let family = entry.into_mut();
+                if family.kind != kind {
+                    return Err(Error::KindMismatch {
+                        name: name.into(),
+                        registered: family.kind,
+                    });
+                }
+                if *family.help != *help || family.unit != unit {
+                    return Err(Error::DescriptionMismatch(name.into()));
+                }
+                Ok(family)
             }
-            if *family.help != *help || family.unit != unit {
-                return Err(Error::DescriptionMismatch(name.into()));
+            Entry::Vacant(entry) => {
+                if sample_names(name, kind).any(|sample| self.occupied.contains(&sample)) {
+                    return Err(Error::Clash(name.into()));
+                }
+                self.occupied.extend(sample_names(name, kind));
+                Ok(entry.insert(Family {
+                    help: help.into(),
+                    kind,
+                    unit,
+                    series: BTreeMap::new(),
+                }))
             }
-            if family.series.contains_key(&labels) {
-                return Err(Error::Duplicate(name.into()));
-            }
-            family.series.insert(labels, handle);
-            return Ok(());
         }
-        if sample_names(name, kind).any(|sample| self.occupied.contains(&sample)) {
-            return Err(Error::Clash(name.into()));
-        }
-        self.occupied.extend(sample_names(name, kind));
-        let series = BTreeMap::from([(labels, handle)]);
-        let family = Family {
-            help: help.into(),
-            kind,
-            unit,
-            series,
-        };
-        self.families.insert(name.into(), family);
-        Ok(())
     }
 }
 

@@ -119,3 +119,32 @@ fn metrics_that_would_write_the_same_sample_clash() {
         Error::Clash("puts".into())
     );
 }
+
+#[test]
+fn labels_of_a_meter_tell_instances_apart() {
+    let meter = Meter::new();
+    for (store, count) in [("orders", 1), ("users", 2)] {
+        let labelled = meter.with_labels(&[("store", store)]).unwrap();
+        let reads = labelled.counter("reads", "", &[("kind", "get")]).unwrap();
+        reads.add(count);
+        let twice = labelled.gauge("level", "", &[("store", "other")]);
+        assert_eq!(twice.unwrap_err(), Error::DuplicateLabel("store".into()));
+    }
+    let samples = meter.snapshot();
+    let values: Vec<_> = samples.iter().map(Sample::value).collect();
+    assert_eq!(values, [&Value::Counter(1), &Value::Counter(2)]);
+    let labels = [("kind", "get"), ("store", "users")].map(|(a, b)| (a.into(), b.into()));
+    assert_eq!(samples[1].labels, labels);
+}
+
+#[test]
+fn a_sharing_meter_continues_a_series() {
+    let meter = Meter::new();
+    let sharing = meter.sharing_series();
+    sharing.counter("reads", "", &[]).unwrap().add(1);
+    sharing.counter("reads", "", &[]).unwrap().add(2);
+    assert_eq!(meter.snapshot()[0].value(), &Value::Counter(3));
+    let duplicate = meter.counter("reads", "", &[]);
+    assert_eq!(duplicate.unwrap_err(), Error::Duplicate("reads".into()));
+    assert!(sharing.gauge("reads", "", &[]).is_err());
+}
