@@ -12,6 +12,7 @@ use nori_env::sync::MutexGuard;
 use nori_env::{BlockObject, IoError, IoErrorKind};
 
 use crate::format::{FrameBuf, Kind};
+use crate::metrics::Stopwatch;
 use crate::state::{Health, State};
 use crate::{Error, Lsn, Wal};
 
@@ -78,6 +79,8 @@ impl Wal {
         // A rotation syncs the segment that it ends, so everything unsynced is in the active one.
         let segment = Arc::clone(state.active());
         let (target, rooted) = (state.written, state.grown);
+        let records = (state.metrics.as_mut()).map(|metrics| metrics.take_unsynced_records());
+        let stopwatch = Stopwatch::start(&state);
         let syncer = self.begin_sync(&mut state);
         drop(state);
         let synced = segment.object.sync();
@@ -88,6 +91,9 @@ impl Wal {
                 segment.extend(target);
                 state.rooted |= rooted;
                 state.events.synced(target);
+                if let (Some(metrics), Some(records)) = (&state.metrics, records) {
+                    metrics.synced(stopwatch, records);
+                }
             }
             Err(error) => {
                 state.health = Health::Poisoned;
@@ -97,6 +103,7 @@ impl Wal {
         drop(state);
         self.park.wake();
         synced?;
+        self.measure_size();
         Ok(self.state.lock())
     }
 
@@ -174,12 +181,17 @@ impl Wal {
         let watermark = state.durable;
         #[cfg(feature = "mutants")]
         let watermark = crate::mutants::stale_watermark(&segment).unwrap_or(watermark);
+        let durable = self.options.sync.is_durable();
+        let stopwatch = if durable {
+            Stopwatch::start(&state)
+        } else {
+            Stopwatch::default()
+        };
         let leader = self.lead(&mut state);
         drop(state);
         let offset = segment.offset(frame.lsn);
         frame.finish(segment.uid, offset, watermark, self.align);
         let written = append(segment.object.as_ref(), offset, frame.bytes());
-        let durable = self.options.sync.is_durable();
         let written = written.and_then(|()| {
             if !durable {
                 return Ok(());
@@ -191,6 +203,7 @@ impl Wal {
             segment.object.sync()
         });
         let mut state = leader.done();
+        let mut is_size_stale = false;
         let result = match written {
             // A sync failed meanwhile: earlier frames may be lost, and so may this one.
             Ok(()) if state.health == Health::Poisoned => Err(Error::Poisoned),
@@ -206,6 +219,13 @@ impl Wal {
                     state.rooted = true;
                     let end = state.durable;
                     state.events.synced(end);
+                }
+                if let Some(metrics) = &mut state.metrics {
+                    is_size_stale = metrics.wrote(&frame);
+                    if durable {
+                        let records = metrics.take_unsynced_records();
+                        metrics.synced(stopwatch, records);
+                    }
                 }
                 state.sealed = false;
                 state.keep_buffer(frame);
@@ -224,6 +244,9 @@ impl Wal {
         drop(state);
         self.park.wake();
         result?;
+        if is_size_stale {
+            self.measure_size();
+        }
         Ok(self.state.lock())
     }
 

@@ -117,6 +117,7 @@
 //!   it.
 //! - **Tail the log:** call [`Wal::iter_from`], and [`Iter::wait`] whenever the iterator ends.
 //! - **Compress long records:** set [`Options::compress_min`].
+//! - **Record metrics:** call [`Wal::set_meter`].
 //! - **Observe the log's events:** call [`Wal::drain_events`].
 //! - **Inspect a log that may be corrupt:** [`Wal::inspect`], [`Wal::verify`] and [`Wal::replay`]
 //!   are all read-only.
@@ -143,6 +144,7 @@ mod inspect;
 mod iter;
 mod lsn;
 mod mark;
+mod metrics;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod options;
@@ -179,6 +181,7 @@ pub use nori_env::{
 };
 #[cfg(any(unix, windows))]
 pub use nori_env::{DirStore, OsEntropy, SystemClock};
+pub use nori_observe;
 pub use norikv_types::Mono;
 
 #[cfg(doctest)]

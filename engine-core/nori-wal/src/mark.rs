@@ -76,6 +76,7 @@ impl Wal {
         }
         self.reopen_staging(state);
         written?;
+        self.measure_size();
         Ok(())
     }
 

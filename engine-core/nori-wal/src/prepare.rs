@@ -86,6 +86,7 @@ impl Wal {
         let prepared = self.create_spare(number, bytes);
         self.state.lock().preparing = false;
         self.park.wake();
+        self.measure_size();
         prepared
     }
 

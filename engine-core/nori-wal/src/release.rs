@@ -50,13 +50,23 @@ impl Wal {
 
     /// Frees segments as long as `is_free` holds, oldest first.
     fn release(&self, is_free: impl Fn(&Segment) -> bool) -> Result<(), Error> {
+        let oldest = self.first_lsn();
+        let released = self.free_and_resume(&is_free);
+        // Callers may release after every write, and most of those calls free nothing.
+        if self.first_lsn() != oldest {
+            self.measure_size();
+        }
+        released
+    }
+
+    fn free_and_resume(&self, is_free: &dyn Fn(&Segment) -> bool) -> Result<(), Error> {
         if self.state.lock().pending.is_some() {
             // Freeing the oldest segments makes space for the bridge. The newest segments can be
             // freed only after the bridge is written.
-            self.free_oldest(&is_free)?;
+            self.free_oldest(is_free)?;
             self.resume()?;
         }
-        self.free_oldest(&is_free)
+        self.free_oldest(is_free)
     }
 
     fn free_oldest(&self, is_free: &dyn Fn(&Segment) -> bool) -> Result<(), Error> {

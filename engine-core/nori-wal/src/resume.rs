@@ -38,6 +38,7 @@ impl Wal {
         }
         drop(state);
         self.park.wake();
+        self.measure_size();
         Ok(result?)
     }
 }

@@ -117,6 +117,7 @@ impl Wal {
             }
         };
         self.reopen_staging(state);
+        self.measure_size();
         result
     }
 

@@ -80,6 +80,7 @@ impl Wal {
                 return Err(error.into());
             }
             self.state.lock().events.push(Event::Deleted(id));
+            self.measure_size();
             self.store.barrier()?;
         }
     }

@@ -3,6 +3,7 @@
 //! **Invariant: `durable` ≤ `written` ≤ the position of `open`**, and everything between `durable`
 //! and `written` is in the active segment.
 
+use alloc::boxed::Box;
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -12,6 +13,7 @@ use norikv_types::{Mono, Threshold};
 
 use crate::event::Events;
 use crate::format::{FrameBuf, Kind};
+use crate::metrics::Metrics;
 use crate::prepare::Spare;
 use crate::recovery::{Bridge, Bridged};
 use crate::segment::Segment;
@@ -64,6 +66,7 @@ pub(crate) struct State {
     pub shrunk: bool,
     pub sizing: Sizing,
     pub events: Events,
+    pub metrics: Option<Box<Metrics>>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -100,6 +103,7 @@ impl State {
             shrunk: false,
             sizing,
             events: Events::default(),
+            metrics: None,
         }
     }
 

@@ -45,6 +45,8 @@ pub struct Wal {
     pub(crate) released: Mutex<BTreeMap<LogId, u64>>,
     /// Serialises releases, and every other operation that deletes objects.
     pub(crate) releasing: Mutex<()>,
+    /// Serialises updates of the size gauge. It is taken before `state`.
+    pub(crate) measuring: Mutex<()>,
 }
 
 impl Wal {
@@ -137,6 +139,7 @@ impl Wal {
             park: Park::new(),
             released: Mutex::default(),
             releasing: Mutex::new(()),
+            measuring: Mutex::new(()),
         }
     }
 

@@ -11,6 +11,7 @@ mod growth;
 mod heads;
 mod inspect;
 mod logs;
+mod metrics;
 mod pipeline;
 mod policy;
 mod prepare;
