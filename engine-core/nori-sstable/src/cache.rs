@@ -11,11 +11,15 @@ use core::fmt;
 
 use bytes::Bytes;
 use nori_env::sync::{AtomicU64, Ordering, RwLock};
+use nori_observe::Meter;
 use norikv_types::Threshold;
+use spin::Once;
 
-use crate::{block::Block, cache::shard::Shard, filter::Filter};
+use crate::cache::{metrics::Metrics, shard::Shard};
+use crate::{block::Block, filter::Filter};
 
 mod links;
+mod metrics;
 mod shard;
 
 pub(crate) use links::Links;
@@ -30,6 +34,8 @@ pub struct BlockCache {
     /// Bytes that open tables hold outside the cache, for filters and indexes.
     pinned: AtomicU64,
     linked_hits: AtomicU64,
+    /// Set once, so that a lookup reads it without a lock.
+    metrics: Once<Metrics>,
 }
 
 /// Statistics of a [`BlockCache`].
@@ -89,7 +95,35 @@ impl BlockCache {
             capacity: bytes,
             pinned: AtomicU64::new(0),
             linked_hits: AtomicU64::new(0),
+            metrics: Once::new(),
         })
+    }
+
+    /// Records the cache's metrics in `meter` from now on.
+    ///
+    /// | series | type | meaning |
+    /// |---|---|---|
+    /// | `norikv_block_cache_hits` | counter | Lookups that found their block. |
+    /// | `norikv_block_cache_misses` | counter | Lookups that did not find their block. |
+    /// | `norikv_block_cache_evictions` | counter | Blocks evicted. |
+    /// | `norikv_block_cache_bytes` | gauge | Bytes in the cache, including overhead. |
+    /// | `norikv_block_cache_pinned_bytes` | gauge | Bytes of indexes and filters that open tables take from the budget. |
+    ///
+    /// Use [`Meter::with_labels`] to tell two caches apart. Caches with the same labels add up, so
+    /// a new cache continues the series of a dropped one. A cache keeps its first meter, and later
+    /// calls do nothing.
+    ///
+    /// # Errors
+    /// Returns an error if `meter` has a different metric with one of these names. The cache then
+    /// continues without a meter.
+    pub fn set_meter(&self, meter: &Meter) -> Result<(), nori_observe::Error> {
+        let metrics = self.metrics.try_call_once(|| Metrics::register(meter))?;
+        // The gauges include what the cache already holds.
+        metrics.report_pinned(&self.pinned);
+        for shard in &self.shards {
+            self.update(shard, |_| {});
+        }
+        Ok(())
     }
 
     /// Returns the budget in bytes.
@@ -120,7 +154,7 @@ impl BlockCache {
     /// Evicts every block. Pinned bytes and the counters are kept.
     pub fn clear(&self) {
         for shard in &self.shards {
-            shard.write().clear();
+            self.update(shard, Shard::clear);
         }
     }
 
@@ -128,7 +162,14 @@ impl BlockCache {
     #[inline]
     pub(crate) fn find(&self, key: CacheKey) -> Option<Cached> {
         let hash = key.hash();
-        self.shard(hash)?.read().find(key, hash)
+        let found = self.shard(hash)?.read().find(key, hash);
+        if let Some(metrics) = self.metrics.get() {
+            match found {
+                Some(_) => metrics.hits.add(1),
+                None => metrics.misses.add(1),
+            }
+        }
+        found
     }
 
     /// As [`find`](Self::find), but counts neither as a hit nor as a use.
@@ -142,6 +183,9 @@ impl BlockCache {
     pub(crate) fn follow(&self, links: &Links, slot: u32) -> Option<(Arc<Block>, u64)> {
         let found = links.follow(slot)?;
         self.linked_hits.fetch_add(1, Ordering::Relaxed);
+        if let Some(metrics) = self.metrics.get() {
+            metrics.hits.add(1);
+        }
         Some(found)
     }
 
@@ -157,7 +201,7 @@ impl BlockCache {
     pub(crate) fn insert(&self, key: CacheKey, cached: Cached) {
         let hash = key.hash();
         if let Some(shard) = self.shard(hash) {
-            shard.write().insert(key, hash, cached);
+            self.update(shard, |shard| shard.insert(key, hash, cached));
         }
     }
 
@@ -195,8 +239,17 @@ impl BlockCache {
             .capacity
             .saturating_sub(self.pinned.load(Ordering::Relaxed));
         for shard in &self.shards {
-            shard.write().resize(left / self.shards.len() as u64);
+            self.update(shard, |shard| shard.resize(left / self.shards.len() as u64));
         }
+        if let Some(metrics) = self.metrics.get() {
+            metrics.report_pinned(&self.pinned);
+        }
+    }
+
+    fn update(&self, shard: &RwLock<Shard>, change: impl FnOnce(&mut Shard)) {
+        // Locking first means that either this call or `set_meter` reports the change.
+        let mut shard = shard.write();
+        shard.update(self.metrics.get(), change);
     }
 
     fn shard(&self, hash: u64) -> Option<&RwLock<Shard>> {
@@ -226,6 +279,16 @@ impl CacheKey {
         let [low, high] =
             [wide, wide >> 64].map(|half| u64::try_from(half & u128::from(u64::MAX)).unwrap_or(0));
         (low ^ high).wrapping_mul(0x9FB2_1C65_1E98_DF25) ^ (high >> 29)
+    }
+}
+
+impl Drop for BlockCache {
+    fn drop(&mut self) {
+        if let Some(metrics) = self.metrics.get() {
+            for shard in &mut self.shards {
+                shard.get_mut().withdraw(metrics);
+            }
+        }
     }
 }
 

@@ -170,6 +170,9 @@ pub use value_file::{
 };
 pub use verify::{Verified, Verifier};
 
+// Re-exported because its types appear in the signature of `BlockCache::set_meter`.
+pub use nori_observe;
+
 /// The maximum length of a user key in bytes.
 pub const KEY_BYTES_MAX: u32 = 65_535;
 /// The maximum length of a value in bytes (16 MiB).

@@ -11,6 +11,7 @@ use hashbrown::HashTable;
 use nori_env::sync::{AtomicU32, AtomicU64, Ordering};
 
 use crate::cache::links::{Linked, Links};
+use crate::cache::metrics::Metrics;
 use crate::cache::{CacheKey, CacheStats, Cached};
 
 #[derive(Debug)]
@@ -26,6 +27,8 @@ pub(super) struct Shard {
     hits: AtomicU64,
     misses: AtomicU64,
     evicted: u64,
+    /// This shard's part of the gauge of cached bytes.
+    reported_bytes: u64,
 }
 
 /// A cached block: all that a look-up needs, in one place.
@@ -80,6 +83,7 @@ impl Shard {
             hits: AtomicU64::new(0),
             misses: AtomicU64::new(0),
             evicted: 0,
+            reported_bytes: 0,
         }
     }
 
@@ -158,6 +162,7 @@ impl Shard {
             hits: AtomicU64::new(stats.hits),
             misses: AtomicU64::new(stats.misses),
             evicted: stats.evicted + stats.blocks,
+            reported_bytes: self.reported_bytes,
             ..Self::new(self.capacity)
         };
     }
@@ -166,6 +171,22 @@ impl Shard {
     pub(super) fn resize(&mut self, capacity: u64) {
         self.capacity = capacity;
         self.make_room(0);
+    }
+
+    /// Applies `change`, and records its effect in `metrics`.
+    pub(super) fn update(&mut self, metrics: Option<&Metrics>, change: impl FnOnce(&mut Self)) {
+        let evicted = self.evicted;
+        change(self);
+        if let Some(metrics) = metrics {
+            metrics.evictions.add(self.evicted - evicted);
+            let bytes = self.small.weight + self.main.weight;
+            metrics.report_bytes(&mut self.reported_bytes, bytes);
+        }
+    }
+
+    /// Subtracts this shard's bytes from the gauge.
+    pub(super) fn withdraw(&mut self, metrics: &Metrics) {
+        metrics.report_bytes(&mut self.reported_bytes, 0);
     }
 
     fn make_room(&mut self, weight: u64) {

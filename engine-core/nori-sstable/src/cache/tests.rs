@@ -143,3 +143,60 @@ fn pinned_bytes_count_against_the_budget_until_unpinned() {
     fill();
     assert_eq!((cache.stats().bytes, cache.stats().pinned), (full, 0));
 }
+
+/// Bytes, evictions, hits, misses and pinned bytes, which is the order of their names.
+fn series(meter: &Meter) -> Vec<u64> {
+    let samples = meter.snapshot();
+    let values = samples.iter().map(|sample| match sample.value() {
+        nori_observe::Value::Counter(count) => *count,
+        nori_observe::Value::Gauge(level) => u64::try_from(*level).unwrap(),
+        nori_observe::Value::Histogram(_) => panic!("the cache has no histogram"),
+    });
+    values.collect()
+}
+
+#[test]
+fn series_match_the_statistics() {
+    let (cache, meter) = (BlockCache::new(100_000), Meter::new());
+    let check = || {
+        let it = cache.stats();
+        let expected = [it.bytes, it.evicted, it.hits, it.misses, it.pinned];
+        assert_eq!(series(&meter), expected);
+    };
+    cache.insert(key(0), block(4000));
+    cache.pin(1000);
+    cache.set_meter(&meter).unwrap();
+    check();
+    let links = Links::new(1);
+    cache.link(key(0), &links, 0);
+    assert!(cache.follow(&links, 0).is_some());
+    for n in 1..100 {
+        cache.insert(key(n), block(4000));
+        cache.find(key(n / 2));
+        check();
+    }
+    assert!(series(&meter).iter().all(|value| *value > 1));
+    cache.pin(50_000);
+    check();
+    cache.unpin(50_000);
+    check();
+    cache.clear();
+    check();
+}
+
+#[test]
+fn dropped_cache_leaves_its_counters_and_takes_its_bytes() {
+    let meter = Meter::new();
+    let [kept, dropped] = [(); 2].map(|()| {
+        let cache = BlockCache::new(100_000);
+        cache.set_meter(&meter).unwrap();
+        cache.insert(key(0), block(4000));
+        cache.find(key(0));
+        cache.pin(10);
+        cache
+    });
+    let bytes = kept.stats().bytes;
+    assert_eq!(series(&meter), [2 * bytes, 0, 2, 0, 20]);
+    drop(dropped);
+    assert_eq!(series(&meter), [bytes, 0, 2, 0, 10]);
+}

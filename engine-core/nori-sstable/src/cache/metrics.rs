@@ -1,0 +1,72 @@
+//! The metrics of a block cache.
+//!
+//! **Invariant: a cache only adds to its gauges, and subtracts its part when it is dropped.** So
+//! caches with the same labels add up, and a new cache can continue the series of an old one.
+
+use nori_env::sync::{AtomicU64, Mutex, Ordering};
+use nori_observe::{Counter, Error, Gauge, Meter};
+
+/// The series of one cache.
+#[derive(Debug)]
+pub(super) struct Metrics {
+    pub(super) hits: Counter,
+    pub(super) misses: Counter,
+    pub(super) evictions: Counter,
+    bytes: Gauge,
+    pinned: Gauge,
+    /// This cache's part of `pinned`.
+    reported_pinned: Mutex<u64>,
+}
+
+impl Metrics {
+    pub(super) fn register(meter: &Meter) -> Result<Self, Error> {
+        let meter = meter.sharing_series();
+        let counter = |name, help| meter.counter(name, help, &[]);
+        let gauge = |name, help| meter.gauge(name, help, &[]);
+        Ok(Self {
+            hits: counter(
+                "norikv_block_cache_hits",
+                "Block cache lookups that found their block.",
+            )?,
+            misses: counter(
+                "norikv_block_cache_misses",
+                "Block cache lookups that did not find their block.",
+            )?,
+            evictions: counter(
+                "norikv_block_cache_evictions",
+                "Blocks evicted from the block cache.",
+            )?,
+            bytes: gauge(
+                "norikv_block_cache_bytes",
+                "Bytes in the block cache, including overhead.",
+            )?,
+            pinned: gauge(
+                "norikv_block_cache_pinned_bytes",
+                "Bytes of indexes and filters that open tables take from the block cache's budget.",
+            )?,
+            reported_pinned: Mutex::new(0),
+        })
+    }
+
+    /// Changes a shard's part of the cached bytes from `reported` to `bytes`.
+    pub(super) fn report_bytes(&self, reported: &mut u64, bytes: u64) {
+        report(&self.bytes, reported, bytes);
+    }
+
+    pub(super) fn report_pinned(&self, pinned: &AtomicU64) {
+        // Loading under the lock keeps an older value from overwriting a newer one.
+        let mut reported = self.reported_pinned.lock();
+        report(&self.pinned, &mut reported, pinned.load(Ordering::Relaxed));
+    }
+}
+
+impl Drop for Metrics {
+    fn drop(&mut self) {
+        report(&self.pinned, self.reported_pinned.get_mut(), 0);
+    }
+}
+
+fn report(gauge: &Gauge, reported: &mut u64, bytes: u64) {
+    gauge.add(bytes.wrapping_sub(*reported).cast_signed());
+    *reported = bytes;
+}
