@@ -93,12 +93,54 @@ impl Wal {
         self.iter_of(None, lsn)
     }
 
+    /// Returns an iterator over the records of all logical logs that follow the record at `lsn`.
+    /// Use it to resume reading after the last record that you processed.
+    ///
+    /// `lsn` is a record's start, as an iterator or a replay reports it. To read from the end
+    /// position that [`append`](Self::append) returns, use [`iter_from`](Self::iter_from).
+    ///
+    /// ```
+    /// # use std::sync::Arc;
+    /// # use nori_wal::{MemStore, Options, OsEntropy, Wal};
+    /// # let store = Arc::new(MemStore::new());
+    /// # let (wal, _) = Wal::open(store, Arc::new(OsEntropy), Options::default(), &mut |_| {})?;
+    /// wal.append(&[b"first", b"second"])?;
+    /// let (processed, _) = wal.iter().next().expect("the log has records")?;
+    ///
+    /// let (_, payload) = wal.iter_after(processed)?.next().expect("a record follows")?;
+    /// assert_eq!(payload, b"second");
+    /// # Ok::<(), nori_wal::Error>(())
+    /// ```
+    ///
+    /// # Errors
+    /// Returns [`Error::NoRecord`] if `lsn` has been released or is not durable yet.
+    pub fn iter_after(&self, lsn: Lsn) -> Result<Iter<'_>, Error> {
+        self.iter_after_of(None, lsn)
+    }
+
     /// Returns an iterator over the records of the logical log `log` that start at or after `lsn`.
     ///
     /// # Errors
     /// The same as [`iter_from`](Self::iter_from).
     pub fn iter_log(&self, log: LogId, lsn: Lsn) -> Result<Iter<'_>, Error> {
         self.iter_of(Some(log), lsn)
+    }
+
+    /// Like [`iter_after`](Self::iter_after), but only for the records of the logical log `log`.
+    ///
+    /// # Errors
+    /// The same as [`iter_after`](Self::iter_after).
+    pub fn iter_log_after(&self, log: LogId, lsn: Lsn) -> Result<Iter<'_>, Error> {
+        self.iter_after_of(Some(log), lsn)
+    }
+
+    fn iter_after_of(&self, only: Option<LogId>, lsn: Lsn) -> Result<Iter<'_>, Error> {
+        let (held, _) = self.readable();
+        if lsn < held.start || lsn >= held.end {
+            return Err(Error::NoRecord { lsn, held });
+        }
+        // An iterator skips the records that start below its position.
+        Ok(Iter::new(self, only, Lsn(lsn.0 + 1)))
     }
 
     fn iter_of(&self, only: Option<LogId>, lsn: Lsn) -> Result<Iter<'_>, Error> {

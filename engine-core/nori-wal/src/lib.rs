@@ -115,6 +115,7 @@
 //! - **Share one log among several users:** give each a [`LogId`], and use [`Wal::append_to`],
 //!   [`Wal::iter_log`] and [`Wal::release_log`]. A segment is freed when all users have released
 //!   it.
+//! - **Resume reading after a record:** pass its position to [`Wal::iter_after`].
 //! - **Tail the log:** call [`Wal::iter_from`], and [`Iter::wait`] whenever the iterator ends.
 //! - **Compress long records:** set [`Options::compress_min`].
 //! - **Record metrics:** call [`Wal::set_meter`].

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use nori_env::{BlockStore, MemStore};
-use nori_wal::{LogId, Lsn, OpenMode, Options, Replayed, Wal};
+use nori_wal::{Error, LogId, Lsn, OpenMode, Options, Replayed, Wal};
 use norikv_types::Prng;
 
 use crate::support::{Seeded, open, small};
@@ -166,5 +166,36 @@ fn bit_flip_in_compressed_log_never_yields_a_wrong_record() {
                 "{id} bit {bit}: {records} and not a word"
             );
         }
+    }
+}
+
+#[test]
+fn reading_resumes_after_any_record_in_a_reopened_log() {
+    let (disk, entropy) = (Arc::new(MemStore::new()), Seeded::new(1));
+    let (wal, ..) = open(disk.clone(), &entropy, &small()).unwrap();
+    for number in 0..30 {
+        let log = LogId(u32::from(number % 2));
+        wal.append_to(log, &[&[number; 300], b""]).unwrap();
+    }
+    drop(wal);
+    let (wal, _, seen) = open(disk, &entropy, &small()).unwrap();
+    assert!(wal.segments().len() > 2);
+    let read = |records: nori_wal::Iter<'_>| Vec::from_iter(records.map(Result::unwrap));
+    for (index, (lsn, _)) in seen.records.iter().enumerate() {
+        assert_eq!(
+            read(wal.iter_after(*lsn).unwrap()),
+            seen.records[index + 1..]
+        );
+    }
+    let odd = read(wal.iter_log(LogId(1), wal.first_lsn()).unwrap());
+    assert_eq!(
+        read(wal.iter_log_after(LogId(1), odd[2].0).unwrap()),
+        odd[3..]
+    );
+
+    wal.release_before(wal.durable_lsn()).unwrap();
+    for lsn in [seen.records[0].0, wal.durable_lsn(), Lsn(u64::MAX)] {
+        let error = wal.iter_after(lsn).unwrap_err();
+        assert!(matches!(error, Error::NoRecord { lsn: named, .. } if named == lsn));
     }
 }
