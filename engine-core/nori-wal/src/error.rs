@@ -4,6 +4,7 @@ use core::fmt;
 
 use nori_env::{FailedOpen, IoError, ObjectId};
 
+use crate::lsn::UNKNOWN_EXTENT;
 use crate::{Lsn, LsnRange};
 
 /// An error returned by a log operation.
@@ -94,7 +95,8 @@ pub struct CorruptRange {
     pub start: u64,
     /// The exclusive end offset of the range, as far as it is known.
     pub end: u64,
-    /// The log positions that the range covered.
+    /// The log positions that the range covered. If their end is unknown, the range spans at least
+    /// 2⁴⁰ positions, which the log does not use again.
     pub lsns: LsnRange,
     /// The kind of corruption.
     pub damage: Damage,
@@ -129,17 +131,21 @@ impl fmt::Display for CorruptRange {
             lsns,
             ..
         } = self;
+        let positions = fmt::from_fn(|f| {
+            if lsns.end.0.saturating_sub(lsns.start.0) >= UNKNOWN_EXTENT {
+                write!(f, "from LSN {}, length unknown", lsns.start)
+            } else {
+                write!(f, "LSN range {lsns}")
+            }
+        });
         match self.damage {
             Damage::Header if lsns.start == lsns.end => {
                 write!(f, "the header of {object} does not verify")
             }
-            Damage::Header => write!(
-                f,
-                "the header of {object} does not verify (LSN range {lsns})"
-            ),
+            Damage::Header => write!(f, "the header of {object} does not verify ({positions})"),
             Damage::Frame => write!(
                 f,
-                "bytes {start}..{end} of {object} (LSN range {lsns}) do not verify"
+                "bytes {start}..{end} of {object} ({positions}) do not verify"
             ),
             // Segment numbers begin at 1; 0 stands for an unknown segment.
             Damage::Missing if object.number == 0 => write!(
@@ -147,7 +153,7 @@ impl fmt::Display for CorruptRange {
                 "the segment with LSN {} is missing; put the *.log files back, or restore a backup",
                 lsns.start
             ),
-            Damage::Missing => write!(f, "{object} (LSN range {lsns}) is missing"),
+            Damage::Missing => write!(f, "{object} ({positions}) is missing"),
         }
     }
 }

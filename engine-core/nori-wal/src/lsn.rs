@@ -41,3 +41,6 @@ impl fmt::Display for LsnRange {
         write!(f, "{}..{}", self.start, self.end)
     }
 }
+
+/// The assumed length of a segment whose real length is unknown. Its positions are not reused.
+pub(crate) const UNKNOWN_EXTENT: u64 = 1 << 40;

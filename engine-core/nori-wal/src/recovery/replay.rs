@@ -4,6 +4,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use crate::format::{FrameBuf, Kind, SegmentName, link_target};
+use crate::lsn::UNKNOWN_EXTENT;
 use crate::record::Records;
 use crate::segment::Segment;
 use crate::walker::Walker;
@@ -431,6 +432,3 @@ impl<'a> Replay<'a> {
         Ok(())
     }
 }
-
-/// The assumed length of a segment whose real length is unknown. Its positions are not reused.
-const UNKNOWN_EXTENT: u64 = 1 << 40;

@@ -495,3 +495,30 @@ fn iterator_reports_missing_segment_as_corruption() {
     }
     assert!(met > 0, "no segment was missed");
 }
+
+#[test]
+fn message_about_a_missing_segment_gives_its_end_only_if_it_is_known() {
+    let disk = MemStore::new();
+    let (wal, ..) = open(Arc::new(disk.clone()), &Seeded::new(1), &options()).unwrap();
+    for _ in 0..3 {
+        wal.rotate(&[]).unwrap();
+        wal.append(&[b"a record"]).unwrap();
+    }
+    let message_without = |segment: nori_wal::SegmentInfo| {
+        let mut image = image(&disk);
+        image.remove(&ObjectId::log(segment.number));
+        let psow = disk.geometry().psow;
+        opened(&image, psow, OpenMode::Strict)
+            .unwrap_err()
+            .to_string()
+    };
+    let [.., middle, last] = wal.segments()[..] else {
+        panic!("the log has rotated");
+    };
+    let message = message_without(last);
+    let expected = format!("(from LSN {}, length unknown) is missing", last.base);
+    assert!(message.ends_with(&expected), "{message}");
+    let message = message_without(middle);
+    let expected = format!("(LSN range {}..{}) is missing", middle.base, last.base);
+    assert!(message.ends_with(&expected), "{message}");
+}
