@@ -105,13 +105,16 @@ impl Table {
 }
 
 impl Verifier {
-    /// Verifies about `budget` bytes of blocks, and at least one block. Returns the totals once the
-    /// whole table has been verified, and `None` until then.
+    /// Verifies about `budget` bytes of blocks, and at least one block. Returns `None` while blocks
+    /// remain, and the totals once the verification has ended.
+    ///
+    /// **The table is intact only if no call returned an error.** The totals are also returned after
+    /// errors, so that a loop which collects all errors ends.
     ///
     /// # Errors
     /// Returns [`Error::Corrupt`] or [`Error::Io`]. After an error in a data block, the next call
     /// continues with the next block. Any other error ends the verification, and later calls return
-    /// the totals up to that point.
+    /// the totals up to that point. To retry after an I/O error, create a new verifier.
     pub fn step(&mut self, budget: u64) -> Result<Option<Verified>, Error> {
         if self.is_over {
             return Ok(Some(self.verified));

@@ -156,3 +156,17 @@ fn verify_refuses_meta_that_disagrees_with_the_table() {
         assert_eq!(what, Damage::Counts);
     }
 }
+
+#[test]
+fn verification_ends_after_an_error_that_it_cannot_skip() {
+    let store = MemStore::new();
+    let mut meta = built(&store, false, true);
+    meta.tombstones += 1;
+    let mut verifier = open(&store, &meta).verifier();
+    assert!(matches!(
+        verifier.step(u64::MAX),
+        Err(Error::Corrupt { .. })
+    ));
+    let totals = verifier.step(u64::MAX).unwrap().unwrap();
+    assert!(totals.bytes < meta.size);
+}
