@@ -113,6 +113,17 @@ pub enum Damage {
     Missing,
 }
 
+impl Error {
+    /// Reports corruption to `tracing`. Call it once, where the error leaves the crate.
+    pub(crate) fn traced(self) -> Self {
+        #[cfg(all(feature = "tracing", any(unix, windows)))]
+        if let Self::Corrupt(range) = &self {
+            crate::trace::corruption(range);
+        }
+        self
+    }
+}
+
 impl fmt::Display for Limit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {

@@ -76,6 +76,7 @@ impl Wal {
             return Ok(payload.into_owned());
         }
         self.diagnose_read(segment, lsn.0, none)
+            .map_err(Error::traced)
     }
 
     /// Returns an iterator over all durable records, oldest first. Each item is a record's start
@@ -153,7 +154,7 @@ impl Wal {
 
     fn read_bytes(&self, segment: &Segment, offset: u64, dst: &mut [u8]) -> Result<(), Error> {
         (segment.object.read_at(offset, dst))
-            .map_err(|error| map_media_error(segment, offset, error))
+            .map_err(|error| map_media_error(segment, offset, error).traced())
     }
 
     /// Determines why the bytes at `lsn` did not verify: the segment was released concurrently, no
@@ -328,7 +329,7 @@ impl Iterator for Iter<'_> {
                     }
                     _ => self.failed = true,
                 }
-                Some(Err(error))
+                Some(Err(error.traced()))
             }
         }
     }

@@ -103,6 +103,14 @@
 //! large as the total written since opening, up to [`Options::segment_bytes`]. Released segments of
 //! that size are reused.
 //!
+//! # Metrics and tracing
+//!
+//! [`Wal::set_meter`] records sync latency, records per sync, bytes written and the size on disk.
+//!
+//! With the cargo feature `tracing`, the log reports these events on Unix and Windows, with the
+//! target `nori_wal`: corruption (`ERROR`), a truncated torn tail (`WARN`), recovery after an
+//! unclean shutdown (`INFO`) and a clean open (`DEBUG`).
+//!
 //! # Common tasks
 //!
 //! - **Choose when commits are synced:** set [`Options::sync`], or call [`Wal::sync`] yourself.
@@ -118,7 +126,6 @@
 //! - **Resume reading after a record:** pass its position to [`Wal::iter_after`].
 //! - **Tail the log:** call [`Wal::iter_from`], and [`Iter::wait`] whenever the iterator ends.
 //! - **Compress long records:** set [`Options::compress_min`].
-//! - **Record metrics:** call [`Wal::set_meter`].
 //! - **Observe the log's events:** call [`Wal::drain_events`].
 //! - **Inspect a log that may be corrupt:** [`Wal::inspect`], [`Wal::verify`] and [`Wal::replay`]
 //!   are all read-only.
@@ -159,6 +166,8 @@ mod segment;
 mod shrink;
 mod sizing;
 mod state;
+#[cfg(all(feature = "tracing", any(unix, windows)))]
+mod trace;
 mod wal;
 mod walker;
 

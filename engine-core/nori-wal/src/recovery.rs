@@ -135,13 +135,12 @@ fn open<E: From<Error>>(
 ) -> Result<(State, Recovery), E> {
     let owner = options.owner.unwrap_or_else(|| Owner(entropy.draw()));
     store.acquire(owner).map_err(Error::Io)?;
-    let inventory = Inventory::take(store.as_ref())?;
-    let newest = inventory.newest()?;
-    let chain = inventory.chain(newest)?;
-    let mut found = Replay::new(&inventory, options.mode, inventory.watermark(newest)?);
-    found.run(chain, replay)?;
+    let inventory = Inventory::take(store.as_ref()).map_err(Error::traced)?;
+    let mut found = replay_chain(&inventory, options.mode, replay).map_err(Error::traced)?;
     match missing_range(found.first(), found.at, options.from) {
-        Some(range) if options.mode == OpenMode::Strict => return Err(Error::Corrupt(range).into()),
+        Some(range) if options.mode == OpenMode::Strict => {
+            return Err(Error::Corrupt(range).traced().into());
+        }
         missing_range => found.corrupt.extend(missing_range),
     }
     let mut table = Vec::new();
@@ -150,6 +149,19 @@ fn open<E: From<Error>>(
     Ok(continue_log(
         store, entropy, options, &inventory, found, table,
     )?)
+}
+
+/// Finds the newest segment, and replays the chain that ends there.
+fn replay_chain<'a>(
+    inventory: &'a Inventory,
+    mode: OpenMode,
+    replay: &mut dyn FnMut(Replayed<'_>),
+) -> Result<Replay<'a>, Error> {
+    let newest = inventory.newest()?;
+    let chain = inventory.chain(newest)?;
+    let mut found = Replay::new(inventory, mode, inventory.watermark(newest)?);
+    found.run(chain, replay)?;
+    Ok(found)
 }
 
 /// Steps 3 and 4, the only ones that write.
@@ -223,10 +235,7 @@ fn read_to_end(
     replay: &mut dyn FnMut(Replayed<'_>),
 ) -> Result<(Recovery, LogEnd), Error> {
     let inventory = Inventory::take(store)?;
-    let newest = inventory.newest()?;
-    let chain = inventory.chain(newest)?;
-    let mut found = Replay::new(&inventory, mode, inventory.watermark(newest)?);
-    found.run(chain, replay)?;
+    let found = replay_chain(&inventory, mode, replay)?;
     let (first, end) = (found.first(), found.end());
     let recovery = Recovery {
         uncertain: found.uncertain,

@@ -61,6 +61,9 @@ impl Wal {
     /// thread.
     #[cfg(any(unix, windows))]
     pub fn open_dir(path: impl AsRef<std::path::Path>, config: Options) -> Result<Self, Error> {
+        // The span tells the events of two logs apart. Its level keeps it enabled with any of them.
+        #[cfg(feature = "tracing")]
+        let _span = tracing::error_span!("open_dir", path = %path.as_ref().display()).entered();
         let open = || {
             let store = Arc::new(nori_env::DirStore::open(&path)?);
             let (wal, _) = Self::open(store, Arc::new(nori_env::OsEntropy), config, &mut |_| {})?;

@@ -56,6 +56,8 @@ impl Wal {
             ..options
         };
         let (state, recovery) = super::open(&store, entropy.as_ref(), &options, replay, check)?;
+        #[cfg(all(feature = "tracing", any(unix, windows)))]
+        crate::trace::opened(&recovery);
         let wal = Self::new(store, entropy, options, drawn_owner, state);
         Ok((wal, recovery))
     }

@@ -22,4 +22,5 @@ mod roundtrip;
 mod seal;
 mod support;
 mod threads;
+mod trace;
 mod watch;
