@@ -111,6 +111,10 @@
 //!   this memory counts towards the cache's budget. [`TableOptions::partition_filters`] moves the
 //!   filters into the cache.
 //!
+//! # Metrics
+//!
+//! [`BlockCache::set_meter`] records the cache's hits, misses, evictions and bytes.
+//!
 //! [The manual][manual] covers concepts, performance and recipes. [The format specification][spec]
 //! describes the bytes on disk.
 //!
