@@ -171,14 +171,14 @@ fn bit_flip_in_compressed_log_never_yields_a_wrong_record() {
 
 #[test]
 fn reading_resumes_after_any_record_in_a_reopened_log() {
-    let (disk, entropy) = (Arc::new(MemStore::new()), Seeded::new(1));
-    let (wal, ..) = open(disk.clone(), &entropy, &small()).unwrap();
+    let (disk, entropy) = (MemStore::new(), Seeded::new(1));
+    let (wal, ..) = open(Arc::new(disk.clone()), &entropy, &small()).unwrap();
     for number in 0..30 {
         let log = LogId(u32::from(number % 2));
         wal.append_to(log, &[&[number; 300], b""]).unwrap();
     }
     drop(wal);
-    let (wal, _, seen) = open(disk, &entropy, &small()).unwrap();
+    let (wal, _, seen) = open(Arc::new(disk), &entropy, &small()).unwrap();
     assert!(wal.segments().len() > 2);
     let read = |records: nori_wal::Iter<'_>| Vec::from_iter(records.map(Result::unwrap));
     for (index, (lsn, _)) in seen.records.iter().enumerate() {

@@ -1,4 +1,5 @@
 //! The series that a log records in a meter.
+#![expect(clippy::unwrap_used, reason = "what fails here fails the test")]
 
 use std::sync::Arc;
 
