@@ -16,16 +16,22 @@ const ENGINE: [(&str, &[&str]); 17] = [
     ("nori-env", &[]),
     ("nori-skiplist", &[]),
     ("nori-observe", &[]),
-    ("nori-wal", &["nori-env"]),
-    ("nori-sstable", &["nori-env"]),
+    ("nori-wal", &["nori-env", "nori-observe"]),
+    ("nori-sstable", &["nori-env", "nori-observe"]),
     (
         "nori-lsm",
-        &["nori-wal", "nori-sstable", "nori-skiplist", "nori-env"],
+        &[
+            "nori-wal",
+            "nori-sstable",
+            "nori-skiplist",
+            "nori-env",
+            "nori-observe",
+        ],
     ),
     ("norikv-buckets", &["nori-lsm", "nori-env"]),
-    ("nori-raft", &[]),
+    ("nori-raft", &["nori-observe"]),
     ("nori-raft-wal", &["nori-raft", "nori-wal", "nori-env"]),
-    ("nori-swim", &[]),
+    ("nori-swim", &["nori-observe"]),
     ("norikv-placement", &[]),
     ("norikv-protocol", &["norikv-placement"]),
     ("norikv-testkit", &["nori-env"]),
@@ -66,7 +72,7 @@ const ENGINE: [(&str, &[&str]); 17] = [
 const FOR_TESTS: [&str; 3] = ["nori-env", "norikv-test-support", "norikv-testkit"];
 
 /// What each native crate may depend on besides the engine.
-const NATIVE: [(&str, &[&str]); 20] = [
+const NATIVE: [(&str, &[&str]); 21] = [
     ("keyvalue-conformance", &[]),
     ("norikv-harness", &[]),
     ("norikv-api", &[]),
@@ -81,6 +87,7 @@ const NATIVE: [(&str, &[&str]); 20] = [
     ("norikv-transport-redis", &["norikv-api", "norikv-frontend"]),
     ("nori-observe-prom", &[]),
     ("nori-observe-otlp", &[]),
+    ("nori-observe-metrics", &[]),
     ("nori-swim-udp", &[]),
     ("nori-raft-tokio", &[]),
     ("norikv-runtime", &["norikv-transport-quic"]),
