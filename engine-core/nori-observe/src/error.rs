@@ -4,7 +4,7 @@ use alloc::boxed::Box;
 
 use crate::Kind;
 
-/// The reason why a metric could not be registered. The meter is unchanged.
+/// The reason why a metric could not be set up. The meter is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
@@ -41,4 +41,12 @@ pub enum Error {
     /// gauge named `x_count` conflicts with a histogram named `x`.
     #[error("`{0}` conflicts with the exported sample names of another metric")]
     Clash(Box<str>),
+    /// The bucket bounds are empty, not finite, negative or not strictly ascending.
+    #[error(
+        "the bounds of `{0}` must be one or more finite, non-negative numbers in ascending order"
+    )]
+    InvalidBounds(Box<str>),
+    /// The metric is already registered, so its bucket bounds can no longer change.
+    #[error("`{0}` is already registered; set its bounds before that")]
+    BoundsFixed(Box<str>),
 }

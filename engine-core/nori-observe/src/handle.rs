@@ -14,6 +14,7 @@ pub struct Gauge(Arc<AtomicI64>);
 
 impl Counter {
     /// Adds `count`, with one relaxed atomic addition. The value wraps around at 2⁶⁴.
+    #[inline]
     pub fn add(&self, count: u64) {
         self.0.fetch_add(count, Ordering::Relaxed);
     }

@@ -2,6 +2,8 @@
 //!
 //! **Invariant: every u64 falls into exactly one bucket, and a bucket's upper bound exceeds its
 //! lower bound by less than a quarter of it.** Values 0 to 7 have buckets of their own.
+//!
+//! Each chosen bound splits one of these buckets in two, so counts up to that bound are exact.
 
 use alloc::boxed::Box;
 use alloc::sync::Arc;
@@ -12,6 +14,7 @@ use portable_atomic::{AtomicU64, Ordering};
 /// A metric that records a distribution of values. Clones share the same buckets.
 ///
 /// The buckets are fixed and logarithmic, with four for each power of two.
+/// [`Meter::set_bounds`](crate::Meter::set_bounds) adds bounds of your choice.
 #[derive(Debug, Clone)]
 pub struct Histogram(Arc<Cells>);
 
@@ -19,6 +22,8 @@ pub struct Histogram(Arc<Cells>);
 struct Cells {
     buckets: Box<[AtomicU64]>,
     sum: AtomicU64,
+    /// Ascending; empty unless bounds were chosen.
+    chosen_bounds: Box<[u64]>,
 }
 
 /// A snapshot of a histogram.
@@ -28,19 +33,25 @@ pub struct Distribution {
     sum: u64,
     /// (greatest value of the bucket, values in it), ascending, without empty ones.
     buckets: Vec<(u64, u64)>,
+    /// Ascending; empty unless bounds were chosen.
+    pub(crate) chosen_bounds: Vec<u64>,
 }
 
 impl Histogram {
-    pub(crate) fn new() -> Self {
+    pub(crate) fn new(chosen_bounds: Box<[u64]>) -> Self {
+        let bucket_count = BUCKETS + chosen_bounds.len();
         Self(Arc::new(Cells {
-            buckets: (0..BUCKETS).map(|_| AtomicU64::new(0)).collect(),
+            buckets: (0..bucket_count).map(|_| AtomicU64::new(0)).collect(),
             sum: AtomicU64::new(0),
+            chosen_bounds,
         }))
     }
 
     /// Records `value`, with two relaxed atomic additions.
     pub fn record(&self, value: u64) {
-        if let Some(bucket) = self.0.buckets.get(bucket_of(value)) {
+        // A bucket's index is the number of bounds, of both kinds, that are below its values.
+        let chosen_below = self.0.chosen_bounds.partition_point(|bound| *bound < value);
+        if let Some(bucket) = self.0.buckets.get(bucket_of(value) + chosen_below) {
             bucket.fetch_add(1, Ordering::Relaxed);
         }
         self.0.sum.fetch_add(value, Ordering::Relaxed);
@@ -54,16 +65,27 @@ impl Histogram {
     pub fn distribution(&self) -> Distribution {
         let mut read = Distribution {
             sum: self.0.sum.load(Ordering::Relaxed),
+            chosen_bounds: self.0.chosen_bounds.to_vec(),
             ..Distribution::default()
         };
-        for (index, bucket) in self.0.buckets.iter().enumerate() {
+        for (bound, bucket) in self.upper_bounds().zip(&self.0.buckets) {
             let held = bucket.load(Ordering::Relaxed);
             if held > 0 {
                 read.count += held;
-                read.buckets.push((upper_bound(index), held));
+                read.buckets.push((bound, held));
             }
         }
         read
+    }
+
+    /// Merges the fixed and the chosen bounds. If two are equal, the second bucket stays empty.
+    fn upper_bounds(&self) -> impl Iterator<Item = u64> {
+        let mut fixed = (0..BUCKETS).map(upper_bound).peekable();
+        let mut chosen = self.0.chosen_bounds.iter().copied().peekable();
+        core::iter::from_fn(move || {
+            let next_fixed = *fixed.peek()?;
+            (chosen.next_if(|bound| *bound <= next_fixed)).or_else(|| fixed.next())
+        })
     }
 }
 

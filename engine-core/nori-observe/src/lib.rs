@@ -8,7 +8,11 @@
 //! `nori-observe-prom` read a snapshot, whose order is the same on every platform.
 //!
 //! Handles are cheap to clone, and an update takes a few nanoseconds. **Recording a metric never
-//! allocates, locks or fails.** An [`Error`] can occur only when a metric is registered.
+//! allocates, locks or fails.** An [`Error`] can occur only when a metric is set up.
+//!
+//! To observe a crate such as `nori-wal`, pass a meter to its `set_meter` method.
+//! [`Meter::with_labels`] tells two instances apart, and [`Meter::set_bounds`] chooses the bucket
+//! bounds of a histogram.
 //!
 //! # Example
 //!
@@ -55,6 +59,7 @@ extern crate alloc;
 #[cfg(test)]
 extern crate std;
 
+mod bounds;
 mod error;
 mod event;
 mod handle;

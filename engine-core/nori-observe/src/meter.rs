@@ -11,6 +11,7 @@ use alloc::vec::Vec;
 
 use spin::Mutex;
 
+use crate::bounds::Bounds;
 use crate::name::{Labels, check_labels, check_name, sample_names};
 use crate::{Counter, Error, Gauge, Histogram, Kind, Sample, Unit, Value};
 
@@ -36,6 +37,8 @@ struct Registry {
     families: BTreeMap<Arc<str>, Family>,
     /// Every sample name that some family writes.
     occupied: BTreeSet<String>,
+    /// Chosen bounds, by the name of their histogram.
+    bounds: BTreeMap<String, Bounds>,
 }
 
 /// All series of one name.
@@ -85,6 +88,40 @@ impl Meter {
         }
     }
 
+    /// Chooses the bucket bounds that exporters show for all series of the histogram or timer
+    /// `name`. Call it before `name` is registered, whether by you or by a library's `set_meter`.
+    ///
+    /// Bounds are inclusive and in the exported unit, which is seconds for a timer. The counts at
+    /// these bounds are exact. Because values are integers, a timer's bounds are rounded to the
+    /// nearest nanosecond, and other bounds are rounded down. Exporters add an infinite bound.
+    ///
+    /// ```
+    /// use nori_observe::{Meter, Unit};
+    ///
+    /// let meter = Meter::new();
+    /// meter.set_bounds("request_seconds", &[0.05, 0.25])?;
+    /// let latency = meter.timer("request_seconds", "Request latency.", &[])?;
+    /// latency.record(250_000_000); // nanoseconds
+    ///
+    /// let shown = latency.distribution().shown(Unit::NanosecondsAsSeconds);
+    /// assert_eq!(shown.buckets, [(0.05, 0), (0.25, 1), (f64::INFINITY, 0)]);
+    /// # Ok::<(), nori_observe::Error>(())
+    /// ```
+    ///
+    /// # Errors
+    /// Returns [`Error::InvalidName`], [`Error::InvalidBounds`], or [`Error::BoundsFixed`] if `name`
+    /// is already registered with other bounds. The meter is unchanged.
+    pub fn set_bounds(&self, name: &str, bounds: &[f64]) -> Result<(), Error> {
+        check_name(name, Kind::Histogram, Unit::AsNamed)?;
+        let bounds = Bounds::new(bounds).ok_or_else(|| Error::InvalidBounds(name.into()))?;
+        let mut registry = self.registry.lock();
+        if registry.families.contains_key(name) && registry.bounds.get(name) != Some(&bounds) {
+            return Err(Error::BoundsFixed(name.into()));
+        }
+        registry.bounds.insert(name.into(), bounds);
+        Ok(())
+    }
+
     /// Registers a counter. `name` must not end in `_total`, because encoders add that suffix.
     ///
     /// # Errors
@@ -96,8 +133,7 @@ impl Meter {
         help: &str,
         labels: &[(&str, &str)],
     ) -> Result<Counter, Error> {
-        let handle = Handle::Counter(Counter::default());
-        match self.register(name, help, Unit::AsNamed, labels, handle)? {
+        match self.register(name, help, Kind::Counter, Unit::AsNamed, labels)? {
             Handle::Counter(counter) => Ok(counter),
             _ => unreachable!("all series of a name have one kind"),
         }
@@ -109,8 +145,7 @@ impl Meter {
     /// Returns an [`Error`] if the name or a label is invalid, or if the metric conflicts with a
     /// registered one. No suffix is required or forbidden. The meter is unchanged.
     pub fn gauge(&self, name: &str, help: &str, labels: &[(&str, &str)]) -> Result<Gauge, Error> {
-        let handle = Handle::Gauge(Gauge::default());
-        match self.register(name, help, Unit::AsNamed, labels, handle)? {
+        match self.register(name, help, Kind::Gauge, Unit::AsNamed, labels)? {
             Handle::Gauge(gauge) => Ok(gauge),
             _ => unreachable!("all series of a name have one kind"),
         }
@@ -172,26 +207,26 @@ impl Meter {
         unit: Unit,
         labels: &[(&str, &str)],
     ) -> Result<Histogram, Error> {
-        let handle = Handle::Histogram(Histogram::new());
-        match self.register(name, help, unit, labels, handle)? {
+        match self.register(name, help, Kind::Histogram, unit, labels)? {
             Handle::Histogram(histogram) => Ok(histogram),
             _ => unreachable!("all series of a name have one kind"),
         }
     }
 
-    /// Returns the handle of the series, which is `handle` unless the series is shared.
+    /// Returns the handle of the series, which is new unless the series is shared.
     fn register(
         &self,
         name: &str,
         help: &str,
+        kind: Kind,
         unit: Unit,
         labels: &[(&str, &str)],
-        handle: Handle,
     ) -> Result<Handle, Error> {
-        check_name(name, handle.kind(), unit)?;
+        check_name(name, kind, unit)?;
         let labels = self.all_labels(labels)?;
         let mut registry = self.registry.lock();
-        let family = registry.family(name, help, handle.kind(), unit)?;
+        let handle = Handle::new(kind, unit, registry.bounds.get(name));
+        let family = registry.family(name, help, kind, unit)?;
         match family.series.entry(labels) {
             Entry::Vacant(entry) => Ok(entry.insert(handle).clone()),
             Entry::Occupied(entry) => match self.on_duplicate {
@@ -247,11 +282,14 @@ impl Registry {
 }
 
 impl Handle {
-    const fn kind(&self) -> Kind {
-        match self {
-            Self::Counter(_) => Kind::Counter,
-            Self::Gauge(_) => Kind::Gauge,
-            Self::Histogram(_) => Kind::Histogram,
+    fn new(kind: Kind, unit: Unit, bounds: Option<&Bounds>) -> Self {
+        match kind {
+            Kind::Counter => Self::Counter(Counter::default()),
+            Kind::Gauge => Self::Gauge(Gauge::default()),
+            Kind::Histogram => {
+                let bounds = bounds.map(|bounds| bounds.recorded(unit));
+                Self::Histogram(Histogram::new(bounds.unwrap_or_default()))
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 //! A histogram as encoders export it: with fixed bounds, in the unit that its name states.
 //!
-//! **Invariant: the bounds depend on the unit alone**, so that no series appears or disappears.
+//! **Invariant: the bounds do not depend on the recorded values**, so that no series appears or
+//! disappears.
 
 use alloc::vec::Vec;
 
@@ -21,19 +22,23 @@ pub struct Shown {
 impl Distribution {
     /// Converts the distribution to the exported unit, with fixed bucket bounds.
     ///
-    /// Each finite bound is one less than a power of two, in the recorded unit. Timers use every
+    /// The bounds are those passed to [`Meter::set_bounds`](crate::Meter::set_bounds). By default,
+    /// each finite bound is one less than a power of two, in the recorded unit. Timers use every
     /// power of two from about a microsecond to about a minute. Other histograms use every power of
     /// four up to 2⁴⁰.
     #[must_use]
     pub fn shown(&self, unit: Unit) -> Shown {
-        // Bounds are 2ᵉ − 1 for these exponents e, because those are exact bucket boundaries.
+        // Default bounds are 2ᵉ − 1 for these exponents e, which are exact bucket boundaries.
         let (divisor, exponents): (f64, &[u32]) = match unit {
             Unit::AsNamed => (1.0, &EXPONENTS_PLAIN),
             Unit::NanosecondsAsSeconds => (1e9, &EXPONENTS_NANOS),
         };
-        let (mut buckets, mut below) = (Vec::with_capacity(exponents.len() + 1), 0);
-        for exponent in exponents {
-            let bound = (1_u64 << exponent) - 1;
+        let mut bounds = self.chosen_bounds.clone();
+        if bounds.is_empty() {
+            bounds.extend(exponents.iter().map(|exponent| (1_u64 << exponent) - 1));
+        }
+        let (mut buckets, mut below) = (Vec::with_capacity(bounds.len() + 1), 0);
+        for bound in bounds {
             let up_to = self.count_up_to(bound);
             buckets.push((bound as f64 / divisor, up_to - below));
             below = up_to;

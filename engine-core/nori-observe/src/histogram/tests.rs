@@ -17,7 +17,7 @@ fn buckets_cover_all_values_within_25_percent() {
 
 #[test]
 fn quantiles_overestimate_by_at_most_25_percent() {
-    let histogram = Histogram::new();
+    let histogram = Histogram::new(Box::default());
     (1..=10_000).for_each(|value| histogram.record(value));
     let read = histogram.distribution();
     assert_eq!((read.count(), read.sum()), (10_000, 50_005_000));
@@ -32,12 +32,15 @@ fn quantiles_overestimate_by_at_most_25_percent() {
 
 #[test]
 fn an_empty_distribution_has_quantile_zero() {
-    assert_eq!(Histogram::new().distribution().quantile(990), 0);
+    assert_eq!(
+        Histogram::new(Box::default()).distribution().quantile(990),
+        0
+    );
 }
 
 #[test]
 fn cumulative_counts_take_whole_buckets_only() {
-    let histogram = Histogram::new();
+    let histogram = Histogram::new(Box::default());
     for value in [0, 1, 7, 8, 9, 10, 1_000] {
         histogram.record(value);
     }

@@ -29,6 +29,8 @@ fn meter() -> Meter {
     puts.expect("a new name").add(2);
     let members = meter.gauge("members", "Members.", &[]);
     members.expect("a new name").set(-1);
+    let bounds = meter.set_bounds("sync_seconds", &[0.0015, 0.25]);
+    bounds.expect("valid bounds");
     let timer = meter.timer("sync_seconds", "Log syncs.", &[]);
     timer.expect("a new name").record(1_500_000);
     meter
@@ -86,8 +88,8 @@ fn metrics_arrive_under_the_names_and_units_of_the_openmetrics_page() {
             Data::Histogram(histogram) => {
                 let point = &histogram.data_points[0];
                 assert_eq!((point.count, point.sum), (1, Some(0.0015)));
-                assert_eq!(point.bucket_counts.iter().sum::<u64>(), 1);
-                assert_eq!(point.bucket_counts.len(), point.explicit_bounds.len() + 1);
+                assert_eq!(point.explicit_bounds, [0.0015, 0.25]);
+                assert_eq!(point.bucket_counts, [1, 0, 0]);
             }
             other => panic!("{other:?}"),
         }

@@ -116,3 +116,22 @@ fn set_of_series_is_independent_of_recorded_values() -> Result<(), Error> {
     assert_eq!(names(&meter), before);
     Ok(())
 }
+
+#[test]
+fn chosen_bounds_are_shown_exactly_with_exact_counts() -> Result<(), Error> {
+    let meter = Meter::new();
+    meter.set_bounds("get_seconds", &[0.1, 0.25])?;
+    let timer = meter.timer("get_seconds", "Gets.", &[])?;
+    for nanos in [249_999_999, 250_000_000, 250_000_001] {
+        timer.record(nanos);
+    }
+    let mut buckets = lines(&meter);
+    buckets.retain(|line| line.contains("_bucket"));
+    let expected = [
+        r#"get_seconds_bucket{le="0.1"} 0"#,
+        r#"get_seconds_bucket{le="0.25"} 2"#,
+        r#"get_seconds_bucket{le="+Inf"} 3"#,
+    ];
+    assert_eq!(buckets, expected);
+    Ok(())
+}
