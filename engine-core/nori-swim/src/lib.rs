@@ -43,6 +43,7 @@ mod gossip;
 mod health;
 pub mod inspect;
 mod member;
+mod metrics;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod packet;
@@ -58,11 +59,13 @@ pub use config::Config;
 pub use error::{Error, PacketError};
 pub use event::Event;
 pub use member::{Incarnation, METADATA_BYTES_MAX, Member, MemberState};
+pub use metrics::members_gauge;
 pub use packet::PROTOCOL_VERSION;
 pub use swim::{Input, Output, Stats, Swim};
 
 // The types of other crates that appear in this crate's signatures.
 pub use bytes::Bytes;
+pub use nori_observe;
 pub use norikv_types::{Mono, NodeId};
 
 #[cfg(doctest)]
