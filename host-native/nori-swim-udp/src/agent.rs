@@ -6,6 +6,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use nori_swim::nori_observe::{self, Meter};
 use nori_swim::{Bytes, Input, Mono, NodeId, Swim};
 use tokio::net::{ToSocketAddrs, UdpSocket, lookup_host};
 use tokio::sync::Notify;
@@ -140,6 +141,26 @@ impl Agent {
         self.call(|swim, now| swim.broadcast(now, payload))
     }
 
+    /// Records the agent's metrics in `meter` from now on.
+    ///
+    /// | series | type | meaning |
+    /// |---|---|---|
+    /// | `norikv_members` | gauge | Known members, including this one, by `state`: `alive`, `suspect`, `faulty` or `left`. |
+    /// | `norikv_swim_probes_failed` | counter | Probes from this member that got no direct or indirect response. |
+    /// | `norikv_swim_suspicions` | counter | Number of times another member became a suspect. |
+    /// | `norikv_swim_datagrams_dropped` | counter | See [`dropped_count`](Self::dropped_count). |
+    ///
+    /// Use [`Meter::with_labels`] to tell two agents apart. Agents with the same labels add up, so
+    /// a restarted agent continues its series. An agent keeps its first meter, and later calls do
+    /// nothing.
+    ///
+    /// # Errors
+    /// Returns an error if `meter` has a different metric with one of these names, or adds a label
+    /// `state`. The agent then continues without a meter.
+    pub fn set_meter(&self, meter: &Meter) -> Result<(), nori_observe::Error> {
+        self.shared.router().set_meter(meter)
+    }
+
     /// The live members by id, including this one.
     #[must_use]
     pub fn members(&self) -> Vec<Member> {
@@ -185,6 +206,8 @@ impl Agent {
 impl Drop for Agent {
     fn drop(&mut self) {
         self.task.abort();
+        // The task keeps the router until the runtime drops it, which may be after a restart.
+        self.shared.router().metrics = None;
     }
 }
 

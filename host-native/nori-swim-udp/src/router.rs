@@ -6,10 +6,12 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use nori_swim::nori_observe::{self, Meter};
 use nori_swim::{Bytes, Config, Input, MemberState, Mono, NodeId, Output, Swim};
 use tokio::sync::broadcast;
 
 use crate::hello::Hello;
+use crate::metrics::Metrics;
 use crate::{Error, Event, Events, Member};
 
 /// A member of the protocol, and the addresses that it needs.
@@ -19,6 +21,7 @@ pub(crate) struct Router {
     /// Datagrams to send.
     pub outbox: Vec<(SocketAddr, Bytes)>,
     pub dropped_count: u64,
+    pub metrics: Option<Metrics>,
     /// The others were told that this member left.
     pub is_finished: bool,
     /// This agent's question, without a token.
@@ -43,6 +46,7 @@ impl Router {
         Ok(Self {
             outbox: Vec::new(),
             dropped_count: 0,
+            metrics: None,
             is_finished: false,
             hello: Hello {
                 is_answer: false,
@@ -57,6 +61,14 @@ impl Router {
             events: broadcast::Sender::new(EVENTS_MAX),
             swim: Swim::new(config, Mono::ZERO)?,
         })
+    }
+
+    pub(crate) fn set_meter(&mut self, meter: &Meter) -> Result<(), nori_observe::Error> {
+        if self.metrics.is_none() {
+            let metrics = self.metrics.insert(Metrics::register(meter)?);
+            metrics.count_members(&self.swim);
+        }
+        Ok(())
     }
 
     pub(crate) fn add_seed(&mut self, address: SocketAddr, token: u64) {
@@ -95,7 +107,7 @@ impl Router {
                 };
                 self.outbox.push((source, answer.encode().into()));
             }
-            None => self.dropped_count += 1,
+            None => self.count_dropped(),
         }
     }
 
@@ -126,11 +138,19 @@ impl Router {
                     self.outbox.extend(address.map(|address| (address, packet)));
                 }
                 Output::Event(event) => {
+                    #[cfg(feature = "tracing")]
+                    crate::trace::report(self.hello.id, &event);
+                    if let Some(metrics) = &mut self.metrics {
+                        metrics.observe(&event);
+                    }
                     if let Some(event) = self.translate(event) {
                         let _unread = self.events.send(event);
                     }
                 }
             }
+        }
+        if let Some(metrics) = &mut self.metrics {
+            metrics.count_members(&self.swim);
         }
     }
 
@@ -178,7 +198,7 @@ impl Router {
             .iter_mut()
             .find(|seed| seed.token == answer.token)
         else {
-            self.dropped_count += 1;
+            self.count_dropped();
             return;
         };
         seed.unanswered_count = 0;
@@ -193,6 +213,13 @@ impl Router {
         } else {
             seed.id = Some(id);
             self.input(now, Input::Join { seeds: vec![id] }, Some((id, address)));
+        }
+    }
+
+    fn count_dropped(&mut self) {
+        self.dropped_count += 1;
+        if let Some(metrics) = &self.metrics {
+            metrics.dropped_datagrams.add(1);
         }
     }
 
@@ -215,7 +242,7 @@ impl Router {
                 let clone = Member::decode(self.hello.id, MemberState::Alive, &metadata)?;
                 return Some(Event::IdConflict(clone.address));
             }
-            Swim::PacketDropped { .. } => self.dropped_count += 1,
+            Swim::PacketDropped { .. } => self.count_dropped(),
             Swim::LeaveFinished => self.is_finished = true,
             _ => {}
         }

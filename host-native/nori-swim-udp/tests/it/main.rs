@@ -1,6 +1,8 @@
 //! Agents on loopback.
 #![expect(clippy::unwrap_used, reason = "what fails here fails the test")]
 
+mod observe;
+
 use std::net::SocketAddr;
 use std::time::Duration;
 
