@@ -2,27 +2,27 @@
 //!
 //! **Invariant: a reader sees the state only between two commands.**
 
-use std::fs::File;
 use std::mem;
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 
-use nori_raft::{Entries, NodeId, Payload, SnapshotMeta};
+use nori_raft::{Entries, Input, NodeId, Payload, SnapshotMeta};
 use tokio::sync::RwLock;
 
 use crate::disk::snapshot::{self, Header, Incoming};
+use crate::machine::{Export, Machine};
 use crate::proposal::{Operation, Proposal};
 use crate::strict::Strict;
-use crate::worker::{Report, Reports};
-use crate::{Config, Error, ErrorKind, StateMachine};
+use crate::worker::{self, Report, Reports};
+use crate::{Config, Error, ErrorKind};
 
 pub(crate) struct ApplyWorker<M> {
     config: Config,
     machine: SharedMachine<M>,
     header: Header,
-    /// The position of the snapshot on disk.
+    /// The position of the last checkpoint.
     stored: SnapshotMeta,
-    /// Bytes of entries until the next snapshot.
+    /// Bytes of entries until the next checkpoint.
     bytes_left: u64,
 }
 
@@ -35,7 +35,7 @@ pub(crate) enum ApplyTask {
     Install(Incoming),
 }
 
-impl<M: StateMachine> ApplyWorker<M> {
+impl<M: Machine> ApplyWorker<M> {
     pub(crate) const fn new(config: Config, machine: SharedMachine<M>, header: Header) -> Self {
         Self {
             config,
@@ -51,15 +51,19 @@ impl<M: StateMachine> ApplyWorker<M> {
         tasks: &Receiver<ApplyTask>,
         reports: &Reports<M::Response>,
     ) -> Result<(), Error> {
-        self.note_snapshot();
+        self.note_checkpoint();
         for task in tasks {
-            _ = reports.send(match task {
-                ApplyTask::Apply(entries) => self.change(|this, it| this.apply(it, &entries))?,
-                ApplyTask::Install(file) => self.change(|this, it| this.install(it, file))?,
-                ApplyTask::Export(to) => self.export(to)?,
-            });
+            match task {
+                ApplyTask::Apply(entries) => {
+                    _ = reports.send(self.change(|this, it| this.apply(it, &entries))?);
+                }
+                ApplyTask::Install(file) => {
+                    _ = reports.send(self.change(|this, it| this.install(it, file))?);
+                }
+                ApplyTask::Export(to) => self.export(to, reports)?,
+            }
             if self.bytes_left == 0 {
-                _ = reports.send(self.take_snapshot()?);
+                _ = reports.send(self.checkpoint()?);
             }
         }
         Ok(())
@@ -95,9 +99,11 @@ impl<M: StateMachine> ApplyWorker<M> {
                         postcard::from_bytes(bytes).map_err(|it| unknown(it.to_string()))?;
                     has_roster_changed |= !matches!(operation, Operation::Command(_));
                     let outcome = match operation {
+                        // It was applied before the last start, so no request waits for it.
+                        Operation::Command(_) if index <= machine.stored_index() => Ok(None),
                         Operation::Command(bytes) => {
                             let command = strict.decode(bytes).map_err(unknown)?;
-                            Ok(Some(machine.apply(command)))
+                            Ok(Some(machine.apply(command, index)?))
                         }
                         Operation::Add(peer) => roster.add(&peer).map(|()| None),
                         Operation::Remove(id) => roster.remove(id).map(|()| None),
@@ -122,23 +128,23 @@ impl<M: StateMachine> ApplyWorker<M> {
 
     fn install(&mut self, machine: &mut M, file: Incoming) -> Result<Report<M::Response>, Error> {
         file.install(&self.config.dir)?;
-        self.header = snapshot::load(&self.config.dir, machine)?;
-        self.note_snapshot();
+        self.header = machine.recover(&self.config.dir)?;
+        self.note_checkpoint();
         Ok(Report::Installed(self.header.clone()))
     }
 
-    fn take_snapshot(&mut self) -> Result<Report<M::Response>, Error> {
+    fn checkpoint(&mut self) -> Result<Report<M::Response>, Error> {
         let slot = self.machine.blocking_read();
         let machine = slot.as_ref().expect("a failed change ends the worker");
-        snapshot::store(&self.config.dir, &self.header, machine)?;
+        machine.checkpoint(&self.config.dir, &self.header)?;
         drop(slot);
-        Ok(Report::SnapshotTaken {
-            previous: self.note_snapshot(),
+        Ok(Report::Checkpointed {
+            previous: self.note_checkpoint(),
         })
     }
 
-    /// Records that the snapshot on disk holds the current state. Returns the previous position.
-    fn note_snapshot(&mut self) -> SnapshotMeta {
+    /// Records that the last checkpoint holds the current state. Returns the previous position.
+    fn note_checkpoint(&mut self) -> SnapshotMeta {
         // A large state waits longer, so snapshots cost no more than the log (dissertation §5.1.2).
         self.bytes_left = snapshot::size(&self.config.dir)
             .max(self.config.snapshot_after_bytes)
@@ -146,14 +152,21 @@ impl<M: StateMachine> ApplyWorker<M> {
         mem::replace(&mut self.stored, self.header.last)
     }
 
-    /// The open file stays readable when a newer snapshot replaces it.
-    fn export(&self, to: NodeId) -> Result<Report<M::Response>, Error> {
-        let path = snapshot::path(&self.config.dir);
-        let file = File::open(&path).map_err(|error| Error::io(&path, error))?;
-        Ok(Report::Exported {
-            to,
-            last: self.stored,
-            file,
-        })
+    fn export(&self, to: NodeId, reports: &Reports<M::Response>) -> Result<(), Error> {
+        let slot = self.machine.blocking_read();
+        let machine = slot.as_ref().expect("a failed change ends the worker");
+        if machine.stored_index() > self.header.last.index {
+            // After a start the roster has yet to catch up with the state. Raft asks again.
+            let snapshot = None;
+            _ = reports.send(Report::Input(Input::SnapshotExported { to, snapshot }));
+            return Ok(());
+        }
+        let Export { last, write } = machine.export(&self.config.dir, &self.header, self.stored)?;
+        let run = move |_: &Receiver<()>, reports: &Reports<_>| {
+            let file = write()?;
+            _ = reports.send(Report::Exported { to, last, file });
+            Ok(())
+        };
+        worker::spawn("raft-export", ErrorKind::StateMachine, reports.clone(), run).map(drop)
     }
 }

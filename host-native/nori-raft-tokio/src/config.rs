@@ -24,7 +24,7 @@ pub struct Config {
     /// How long a call waits. 10 s by default.
     pub request_timeout: Duration,
     /// The member takes a snapshot after this many bytes of entries, or after as many as its last
-    /// snapshot has if that is more. 16 MiB by default.
+    /// snapshot has if that is more. A durable state is synced instead. 16 MiB by default.
     pub snapshot_after_bytes: u64,
 }
 

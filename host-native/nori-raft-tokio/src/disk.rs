@@ -1,10 +1,11 @@
-//! A member's directory: its identity, its log and its last snapshot.
+//! A member's directory: its identity, its log, and its last snapshot or checkpoint.
 //!
 //! **Invariant: the log has a record before the identity is written.** So the loss of the log is
 //! never taken for a first start. Each start also records the newest segment, which shows the loss
 //! of only the newest files.
 
 pub(crate) mod checked_file;
+pub(crate) mod checkpoint;
 pub(crate) mod identity;
 mod last_segment;
 pub(crate) mod snapshot;
@@ -19,7 +20,8 @@ use nori_raft_wal::{
     GroupId, LogEvidence, Options, PersistRef, PortError, PortErrorKind, ReplicatedLog, WalLog,
 };
 
-use crate::{Config, Error, ErrorKind, StateMachine};
+use crate::machine::Machine;
+use crate::{Config, Error, ErrorKind};
 use identity::Identity;
 use snapshot::Header;
 
@@ -33,12 +35,13 @@ pub(crate) struct Stored {
     pub(crate) snapshot: Header,
 }
 
-/// Opens or creates the directory, and restores `machine` from its snapshot.
-pub(crate) fn open(config: &Config, machine: &mut impl StateMachine) -> Result<Stored, Error> {
+/// Opens or creates the directory, and recovers `machine`.
+pub(crate) fn open(config: &Config, machine: &mut impl Machine) -> Result<Stored, Error> {
     let dir = &*config.dir;
     let has_identity = Identity::load(config)?.is_some();
     if !has_identity {
         check_unused(dir)?;
+        machine.claim(dir, None)?;
     }
     let failed = |error: PortError| match error.kind {
         PortErrorKind::LogMissing => Error::log_missing(config.id, &dir.join(LOG), error),
@@ -66,18 +69,23 @@ pub(crate) fn open(config: &Config, machine: &mut impl StateMachine) -> Result<S
             let hard_state = HardState::default();
             log.append(&[PersistRef::reset(GROUP, &hard_state, Version::default())])
                 .map_err(failed)?;
-            (
-                Identity::create(config)?,
-                Restored::fresh(),
-                Header::default(),
-            )
+            let identity = Identity::create(config)?;
+            machine.claim(dir, Some(identity.own.directory))?;
+            (identity, Restored::fresh(), Header::default())
         }
         (Some(identity), Some(_)) => {
+            machine.claim(dir, Some(identity.own.directory))?;
             snapshot::delete_unfinished(dir);
-            let header = snapshot::load(dir, machine)?;
+            let header = machine.recover(dir)?;
             let members = header.roster.configuration.clone();
-            let raft = nori_raft_wal::restore(&log, GROUP, header.last.version(), members);
-            (identity, raft.map_err(failed)?, header)
+            let raft = nori_raft_wal::restore(&log, GROUP, header.last.version(), members)
+                .map_err(failed)?;
+            // An entry is applied only once it is durable here, so this log is an old copy.
+            let log_end = raft.entries.last().map_or(raft.applied, |last| last.index);
+            if machine.stored_index() > log_end {
+                return Err(Error::lost_state(config.id));
+            }
+            (identity, raft, header)
         }
     };
     // After the identity: without one, older releases reject a directory with an unknown file.

@@ -345,8 +345,8 @@ impl<R> Driver<R> {
                     self.requests.answer(id, outcome);
                 }
             }
-            // The entries since the previous snapshot stay, for peers that lag a little.
-            Report::SnapshotTaken { previous } => self.release_log(previous.index),
+            // The entries since the previous checkpoint stay, for peers that lag a little.
+            Report::Checkpointed { previous } => self.release_log(previous.index),
             Report::Exported { to, last, file } => {
                 (self.retention).exported(file.metadata().map_or(0, |file| file.len()));
                 // The receiver takes the sender for the leader of the term.

@@ -5,10 +5,14 @@ mod apply_worker;
 mod config;
 mod disk;
 mod driver;
+mod durable;
 mod error;
 mod founding;
 mod lifecycle;
 mod log_worker;
+#[cfg(feature = "lsm")]
+pub mod lsm;
+mod machine;
 mod member;
 mod net;
 mod proposal;
@@ -19,10 +23,11 @@ mod strict;
 mod worker;
 
 pub use config::Config;
+pub use durable::{Durable, DurableStateMachine, Position};
 pub use error::{Error, ErrorKind};
 pub use member::Member;
 pub use proposal::COMMAND_BYTES_MAX;
-pub use state_machine::StateMachine;
+pub use state_machine::{Replicated, StateMachine};
 pub use status::Status;
 
 // The types of other crates that appear in this crate's signatures, and its runtime.

@@ -4,27 +4,28 @@ use std::sync::Arc;
 
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
-use tokio::task::JoinSet;
+use tokio::task::{JoinSet, spawn_blocking};
 
 use crate::apply_worker::{ApplyWorker, SharedMachine};
 use crate::disk::Stored;
 use crate::disk::identity::{End, Identity};
 use crate::driver::{Driver, Peers, Request, Sources};
+use crate::machine::Machine;
 use crate::net::Arrival;
 use crate::net::listener::Listener;
 use crate::status::Phase;
 use crate::worker::{self, Report, Reports, blocking};
-use crate::{Config, Error, ErrorKind, StateMachine, founding, log_worker};
+use crate::{Config, Error, ErrorKind, founding, log_worker};
 
 /// The task's ends of what it shares with [`Member`](crate::Member).
-pub(crate) struct Lifecycle<M: StateMachine> {
+pub(crate) struct Lifecycle<M> {
     pub(crate) config: Config,
     pub(crate) machine: SharedMachine<M>,
     pub(crate) identity: watch::Sender<Identity>,
     pub(crate) phase: watch::Sender<Phase>,
 }
 
-impl<M: StateMachine> Lifecycle<M> {
+impl<M: Machine> Lifecycle<M> {
     pub(crate) async fn run(
         self,
         socket: TcpListener,
@@ -62,6 +63,9 @@ impl<M: StateMachine> Lifecycle<M> {
         };
         connections.shutdown().await;
         let reason = self.finish(sources, reason).await;
+        // A durable state has a lock of its own, which the next start needs.
+        let machine = self.machine.write().await.take();
+        _ = spawn_blocking(|| drop(machine)).await;
         drop(lock);
         if reason.kind != ErrorKind::Stopped {
             tracing::error!(%reason, "the member stopped");

@@ -15,19 +15,23 @@ use crate::config::check_address;
 use crate::disk::identity::Identity;
 use crate::driver::Request;
 use crate::lifecycle::Lifecycle;
+use crate::machine::Machine;
 use crate::proposal::{Operation, Proposal, RequestId};
 use crate::status::Phase;
 use crate::strict::Strict;
 use crate::worker::{Outcome, blocking};
-use crate::{COMMAND_BYTES_MAX, Config, Error, ErrorKind, StateMachine, Status, disk, founding};
+use crate::{
+    COMMAND_BYTES_MAX, Config, Durable, DurableStateMachine, Error, ErrorKind, Replicated,
+    StateMachine, Status, disk, founding,
+};
 
 /// A running member of a group. Every call works on every member, whether it leads or not.
 ///
 /// Clones share the member, which stops when the last one is dropped. Once it has stopped, every
 /// call fails with the reason. A call that is cancelled may still take effect.
-pub struct Member<M: StateMachine>(Arc<Shared<M>>);
+pub struct Member<M: Replicated>(Arc<Shared<M>>);
 
-struct Shared<M: StateMachine> {
+struct Shared<M: Replicated> {
     config: Config,
     machine: SharedMachine<M>,
     identity: watch::Receiver<Identity>,
@@ -51,7 +55,28 @@ impl<M: StateMachine> Member<M> {
     /// `LostState` for a directory that this member must not use. `StateMachine` for a snapshot
     /// that `machine` restores only in part. Other faults stop the member later: see
     /// [`stopped`](Self::stopped).
-    pub async fn start(config: Config, mut machine: M) -> Result<Self, Error> {
+    pub async fn start(config: Config, machine: M) -> Result<Self, Error> {
+        Self::launch(config, machine).await
+    }
+}
+
+impl<M: DurableStateMachine> Member<Durable<M>> {
+    /// As [`start`](Member::start), but resumes from what `machine` has stored. Keep its files
+    /// outside the member's directory. The member drops `machine` when it stops.
+    ///
+    /// # Errors
+    /// Those of `start`. `Foreign` if the state was created with another member's directory, and
+    /// `LostState` if it has lost synced commands. Neither changes the state.
+    pub async fn start_durable(config: Config, machine: M) -> Result<Self, Error> {
+        Self::launch(config, Durable::new(machine)).await
+    }
+}
+
+impl<M: Replicated> Member<M> {
+    async fn launch(config: Config, mut machine: M) -> Result<Self, Error>
+    where
+        M: Machine,
+    {
         config.check()?;
         let address = config.listen.as_ref().unwrap_or(&config.address);
         let socket = TcpListener::bind(address).await.map_err(|error| {
@@ -305,13 +330,13 @@ impl<M: StateMachine> Member<M> {
     }
 }
 
-impl<M: StateMachine> Clone for Member<M> {
+impl<M: Replicated> Clone for Member<M> {
     fn clone(&self) -> Self {
         Self(Arc::clone(&self.0))
     }
 }
 
-impl<M: StateMachine> fmt::Debug for Member<M> {
+impl<M: Replicated> fmt::Debug for Member<M> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Member")
             .field("id", &self.0.config.id)

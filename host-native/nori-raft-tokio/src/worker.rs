@@ -26,8 +26,8 @@ pub(crate) enum Report<R> {
         /// The roster, if it may have changed.
         roster: Option<Roster>,
     },
-    /// A new snapshot is durable, in place of the one at `previous`.
-    SnapshotTaken {
+    /// A new checkpoint is durable, in place of the one at `previous`.
+    Checkpointed {
         previous: SnapshotMeta,
     },
     Exported {

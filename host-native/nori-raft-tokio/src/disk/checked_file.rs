@@ -15,15 +15,24 @@ pub(super) fn write(
     header: &impl Serialize,
     body: impl FnOnce(&mut dyn Write) -> io::Result<()>,
 ) -> io::Result<()> {
+    write_to(File::create(path)?, header, body)?.sync_all()
+}
+
+/// Fills an empty file, without a sync.
+pub(super) fn write_to(
+    file: File,
+    header: &impl Serialize,
+    body: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+) -> io::Result<File> {
     let header = postcard::to_allocvec(header).map_err(io::Error::other)?;
-    let mut writer = BufWriter::new(Hashing(File::create(path)?, crc32fast::Hasher::new()));
+    let mut writer = BufWriter::new(Hashing(file, crc32fast::Hasher::new()));
     writer.write_all(&MAGIC)?;
     writer.write_all(&(header.len() as u64).to_le_bytes())?;
     writer.write_all(&header)?;
     body(&mut writer)?;
     let Hashing(mut file, hasher) = writer.into_inner()?;
     file.write_all(&hasher.finalize().to_le_bytes())?;
-    file.sync_all()
+    Ok(file)
 }
 
 /// Renames a file of `dir` durably.

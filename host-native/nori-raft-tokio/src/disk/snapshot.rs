@@ -1,7 +1,7 @@
 //! The snapshot files of a directory.
 
 use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io::{self, BufReader, Seek, Take, Write};
 use std::path::{Path, PathBuf};
 
 use nori_raft::SnapshotMeta;
@@ -49,6 +49,36 @@ impl Drop for Incoming {
     }
 }
 
+/// The file for a snapshot of a durable state. It has no name, so closing it frees its space.
+#[derive(Debug)]
+pub(crate) struct Outgoing {
+    file: File,
+    /// Its former name, for errors.
+    path: PathBuf,
+}
+
+impl Outgoing {
+    pub(crate) fn create(dir: &Path) -> Result<Self, Error> {
+        let path = dir.join(OUTGOING);
+        let mut options = File::options();
+        let file = (options.read(true).write(true).create_new(true).open(&path))
+            .and_then(|file| fs::remove_file(&path).map(|()| file))
+            .map_err(|error| Error::io(&path, error))?;
+        Ok(Self { file, path })
+    }
+
+    /// Returns the file, positioned at its start.
+    pub(crate) fn write(
+        self,
+        header: &Header,
+        body: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+    ) -> Result<File, Error> {
+        checked_file::write_to(self.file, &(header, Strict(true)), body)
+            .and_then(|mut file| file.rewind().map(|()| file))
+            .map_err(|error| Error::io(&self.path, error))
+    }
+}
+
 pub(crate) fn store(dir: &Path, header: &Header, machine: &impl StateMachine) -> Result<(), Error> {
     let header = (header, Strict(true));
     checked_file::write(&dir.join(UNFINISHED), &header, |to| machine.snapshot(to))
@@ -56,20 +86,32 @@ pub(crate) fn store(dir: &Path, header: &Header, machine: &impl StateMachine) ->
         .map_err(|error| Error::io(&path(dir), error))
 }
 
+/// Verifies the snapshot, and passes its body to `restore`. Returns `None` if there is no snapshot.
+pub(crate) fn read(
+    dir: &Path,
+    restore: impl FnOnce(&Header, Strict, &mut Take<BufReader<&File>>) -> Result<(), Error>,
+) -> Result<Option<Header>, Error> {
+    let failed = |error| Error::io(&path(dir), error);
+    let file = match File::open(path(dir)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
+        file => file.map_err(failed)?,
+    };
+    let ((header, strict), mut body) = checked_file::read(&file).map_err(failed)?;
+    restore(&header, strict, &mut body)?;
+    Ok(Some(header))
+}
+
 /// Restores `machine` from the snapshot, if there is one.
 pub(crate) fn load(dir: &Path, machine: &mut impl StateMachine) -> Result<Header, Error> {
     let failed = |error| Error::io(&path(dir), error);
-    let file = match File::open(path(dir)) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Header::default()),
-        file => file.map_err(failed)?,
-    };
-    let ((header, strict), mut body) =
-        checked_file::read::<(Header, Strict)>(&file).map_err(failed)?;
-    let size = body.limit();
-    machine.restore(&mut body).map_err(failed)?;
-    // A program may skip its own padding, such as a last newline. Then it writes as much again.
-    let unread = body.limit();
-    if unread > 0 && measure(machine).map_err(failed)? < size {
+    let header = read(dir, |_, strict, body| {
+        let size = body.limit();
+        machine.restore(body).map_err(failed)?;
+        // A program may skip its own padding, such as a last newline. Then it writes as much again.
+        let unread = body.limit();
+        if unread == 0 || measure(machine).map_err(failed)? >= size {
+            return Ok(());
+        }
         let finding = format!(
             "{}: `restore` leaves {unread} of the snapshot's {size} bytes unread",
             path(dir).display()
@@ -77,9 +119,15 @@ pub(crate) fn load(dir: &Path, machine: &mut impl StateMachine) -> Result<Header
         strict.refuse(finding).map_err(|finding| {
             let advice = "restart this member with a program that can read the whole snapshot";
             Error::new(ErrorKind::StateMachine, format!("{finding}; {advice}"))
-        })?;
-    }
-    Ok(header)
+        })
+    })?;
+    Ok(header.unwrap_or_default())
+}
+
+/// The deletion needs no sync: the next checkpoint syncs the directory, and the log after the
+/// snapshot is kept until then.
+pub(crate) fn delete(dir: &Path) -> Result<(), Error> {
+    fs::remove_file(path(dir)).map_err(|error| Error::io(&path(dir), error))
 }
 
 /// The bytes that `machine` would write into a snapshot.
@@ -104,7 +152,7 @@ fn measure(machine: &impl StateMachine) -> io::Result<u64> {
 
 /// Frees what a crash left. A file that stays is overwritten later.
 pub(super) fn delete_unfinished(dir: &Path) {
-    for name in [UNFINISHED, INCOMING] {
+    for name in [UNFINISHED, INCOMING, OUTGOING] {
         _ = fs::remove_file(dir.join(name));
     }
 }
@@ -121,3 +169,4 @@ pub(crate) fn size(dir: &Path) -> u64 {
 const NAME: &str = "snapshot";
 const UNFINISHED: &str = "snapshot.new";
 const INCOMING: &str = "snapshot.incoming";
+const OUTGOING: &str = "snapshot.outgoing";
