@@ -17,23 +17,25 @@ use super::error::{ConfigFault, Error};
 pub struct Config {
     /// This replica.
     pub id: NodeId,
-    /// The voters that the group begins with, the same on all of them; empty on a replica that
-    /// joins later. Ignored once the log or the state machine has a configuration: the first leader
-    /// writes this one into the log (dissertation §4.4).
+    /// The group's initial voters. The set is the same on all of them, and empty on a replica that
+    /// joins later. The first leader writes it to the log, and it is ignored once the log or the
+    /// state machine has a configuration (dissertation §4.4).
     pub founders: BTreeSet<NodeId>,
     /// A follower campaigns when it has not heard from a leader for a random time in
-    /// `election_timeout_min..=election_timeout_max`. Within the minimum it grants no vote
-    /// (dissertation §4.2.3).
+    /// `election_timeout_min..=election_timeout_max`. It grants no vote if it has heard from a
+    /// leader within the minimum (dissertation §4.2.3).
     pub election_timeout_min: Duration,
-    /// See `election_timeout_min`; also the time after which a leader without a quorum steps down.
+    /// See `election_timeout_min`. A leader that has not heard from a quorum for this long steps
+    /// down.
     pub election_timeout_max: Duration,
-    /// Priority in elections, up to [`PRIORITY_MAX`]: the lower it is, the longer the replica waits
-    /// before it campaigns. With 0 it never does.
+    /// The priority in elections, up to [`PRIORITY_MAX`]. A replica with a lower priority waits
+    /// longer before it campaigns, and one with priority 0 never campaigns.
     pub priority: u8,
     /// A leader sends to every peer at least this often, at times that are multiples of this
     /// interval. Must be below `election_timeout_min`.
     pub heartbeat_interval: Duration,
-    /// By how much two clocks' rates may differ, in parts per million; shortens the lease.
+    /// The maximum difference between the rates of two clocks, in parts per million. A larger value
+    /// shortens the leader's lease.
     pub clock_drift_ppm: u32,
     /// The maximum number of append messages in flight to one peer.
     pub inflight_messages_max: u32,
@@ -46,8 +48,9 @@ pub struct Config {
     pub append_bytes_max: u32,
     /// The maximum command bytes above a leader's commit index. One command is always allowed.
     pub uncommitted_bytes_max: u64,
-    /// A leader puts its group to sleep after this time without a request; `None`: never. The host
-    /// must then watch the leaders' nodes and feed [`Input::Wake`](crate::Input::Wake).
+    /// A leader quiesces its group after this time without a request. `None` disables quiescence.
+    /// The host must then monitor the leader's node, and pass in
+    /// [`Input::Wake`](crate::Input::Wake) if it fails.
     pub quiesce_after: Option<Duration>,
     /// The maximum entry bytes that a leader keeps in memory for lagging peers. Entries that are
     /// not durable or not committed are kept in addition.
@@ -57,15 +60,15 @@ pub struct Config {
     /// heartbeat, which goes to all. Off by default, and not serialised.
     #[serde(skip)]
     pub thrifty_reads: bool,
-    /// The maximum entry bytes handed out beyond the batch that is being applied. The last batch
-    /// may exceed this. Later entries wait, and are read back from the log if they have left
-    /// memory.
+    /// The maximum entry bytes emitted for application beyond the batch that is being applied. The
+    /// last batch may exceed this. Later entries wait, and are read back from the log if they are no
+    /// longer in memory.
     pub unapplied_bytes_max: u64,
     /// The seed for random election timeouts. Each replica should have a different seed.
     pub seed: u64,
     /// The maximum bytes of [`Persist::entries`](crate::Persist::entries); more entries take
     /// several writes. One entry is always allowed. The default is half of a default batch of
-    /// `nori-wal`, which leaves room for the host's record headers.
+    /// `nori-wal`, which leaves space for the host's record headers.
     #[serde(default = "default_persist_bytes_max")]
     pub persist_bytes_max: u64,
 }
@@ -73,7 +76,7 @@ pub struct Config {
 impl Config {
     /// Settings for a local network: elections after 150–300 ms, heartbeats every 50 ms, 1 % drift,
     /// 256 messages and 8 MiB in flight to a peer, 64 KiB per message, 64 MiB uncommitted, 1 MiB in
-    /// memory, 8 MiB handed out for application, 4 MiB per write.
+    /// memory, 8 MiB waiting to be applied, 4 MiB per write.
     #[must_use]
     pub fn new(id: NodeId, founders: impl IntoIterator<Item = NodeId>, seed: u64) -> Self {
         Self {
@@ -100,7 +103,7 @@ impl Config {
     /// Checks that the settings can work together.
     ///
     /// # Errors
-    /// [`Error::Config`] names the first fault.
+    /// Returns [`Error::Config`] for the first invalid setting.
     pub fn check(&self) -> Result<(), Error> {
         let fault = if self.id == NodeId(0) || self.founders.contains(&NodeId(0)) {
             ConfigFault::NodeZero

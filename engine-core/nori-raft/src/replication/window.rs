@@ -8,7 +8,7 @@ use norikv_types::NodeId;
 /// drain, [`Raft::inflight_bytes`](crate::Raft::inflight_bytes) says how much the group still uses.
 pub trait SendWindow {
     /// Whether the group may send `peer` one more append. After a denial, the host calls
-    /// [`Raft::resume_sending`](crate::Raft::resume_sending) once there is room.
+    /// [`Raft::resume_sending`](crate::Raft::resume_sending) once the window has capacity.
     fn admits(&mut self, peer: NodeId) -> bool;
 
     /// Counts the append that was just admitted.
