@@ -32,6 +32,7 @@ use core::cell::RefCell;
 use nori_env::sync::Mutex;
 use nori_env::{BlockStore, Entropy, IoErrorKind};
 use nori_raft::{Entry, HardState, IndexRange};
+use nori_wal::nori_observe::{self, Meter};
 use nori_wal::{Lsn, Wal};
 use norikv_types::{GroupId, LogIndex, Threshold, Version};
 use smallvec::SmallVec;
@@ -203,6 +204,14 @@ impl WalLog {
     ) -> Result<Self, PortError> {
         let mode = open_mode(replication);
         Self::open(store, entropy, nori_wal::Options { mode, ..options })
+    }
+
+    /// Records the log's metrics in `meter`; see [`Wal::set_meter`].
+    ///
+    /// # Errors
+    /// If a series conflicts with a registered one.
+    pub fn set_meter(&self, meter: &Meter) -> Result<(), nori_observe::Error> {
+        self.wal.set_meter(meter)
     }
 
     /// Proves that the last commit is durable; call it when nothing was appended for a while.

@@ -69,7 +69,7 @@
 // 3. The sub-protocols, each with its own state: `election`, `replication`, `reads`, `repair` and
 //    `quiescence`. They return decisions or write to an outbox, and none uses another.
 // 4. `raft`: `Raft` passes inputs to the sub-protocols and changes roles.
-// 5. `replica`: `Replica` keeps a quiesced `Raft` in a compact form.
+// 5. `replica`: `Replica` keeps a quiesced `Raft` in a compact form. `metrics` counts its events.
 
 extern crate alloc;
 
@@ -77,6 +77,7 @@ mod compat;
 mod election;
 mod log;
 mod membership;
+mod metrics;
 mod protocol;
 mod quiescence;
 mod raft;
@@ -88,6 +89,7 @@ mod replication;
 #[expect(deprecated, reason = "the former name stays available")]
 pub use compat::Stretch;
 pub use election::{log_loss_epoch, term_after_log_loss};
+pub use metrics::Metrics;
 pub use protocol::{
     Append, AppendOutcome, AppendReply, Body, Change, Config, ConfigFault, Configuration,
     ConfigurationFault, ElectionStatus, Entries, Entry, Error, Event, HardState, IndexRange, Input,
@@ -102,4 +104,5 @@ pub use replication::{SendWindow, next_beat};
 
 // The types of other crates that appear in this crate's signatures.
 pub use bytes::Bytes;
+pub use nori_observe;
 pub use norikv_types::{LogIndex, Mono, NodeId, Term, Version};

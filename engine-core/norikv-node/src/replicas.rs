@@ -203,7 +203,7 @@ impl LocalReplicas {
             cx.metrics.groups_asleep.add(-1);
         }
         if replica.leads() {
-            cx.metrics.groups_led.add(-1);
+            cx.metrics.raft.groups_led.add(-1);
         }
         if let Some(leader) = replica.leader().filter(|leader| *leader != cx.config.id) {
             self.leader_hints.insert(group, leader);
@@ -482,7 +482,7 @@ impl LocalReplicas {
             cx.outbox.push_back(Output::Flush);
         }
         self.holds.note_applied(group);
-        cx.metrics.applied.add(results.len() as u64);
+        cx.metrics.raft.applied.add(results.len() as u64);
         cx.emit_event(Event::Applied { group, version });
         self.input(cx, group, raft::Input::Applied(version.index));
         Some(batch)

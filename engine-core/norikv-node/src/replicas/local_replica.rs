@@ -248,7 +248,7 @@ impl LocalReplica {
                     self.bookkeeping_mut().invited_at = LogIndex(0);
                 }
                 if led != self.leads() {
-                    metrics.groups_led.add(if led { -1 } else { 1 });
+                    metrics.raft.groups_led.add(if led { -1 } else { 1 });
                 }
             }
             raft::Event::TermChanged { term } => self.term = term,

@@ -28,6 +28,7 @@ pub(crate) enum CallKind {
 pub(crate) struct NodeMetrics {
     requests: BTreeMap<(CallKind, &'static str), Counter>,
     durations: BTreeMap<CallKind, Histogram>,
+    pub(crate) raft: raft::Metrics,
     pub(crate) calls: Gauge,
     pub(crate) admission_queued: Gauge,
     pub(crate) admission_wait: Histogram,
@@ -36,9 +37,6 @@ pub(crate) struct NodeMetrics {
     pub(crate) writes_paced: Counter,
     pub(crate) storage_behind: Gauge,
     pub(crate) forwarded: Counter,
-    pub(crate) proposals: Counter,
-    pub(crate) applied: Counter,
-    pub(crate) groups_led: Gauge,
     pub(crate) groups_asleep: Gauge,
     pub(crate) halted: Gauge,
     pub(crate) disk_full: Gauge,
@@ -57,18 +55,11 @@ pub(crate) struct NodeMetrics {
     pub(crate) lock_age: Gauge,
     pub(crate) cuts: Counter,
     pub(crate) cut_pause: Counter,
-    commits: Counter,
     committed: BTreeMap<GroupId, LogIndex>,
-    leader_changes: Counter,
-    snapshots_sent: Counter,
-    snapshots_failed: Counter,
     snapshots_resumed: Counter,
-    snapshots_installed: Counter,
     frames_refused: BTreeMap<&'static str, Counter>,
     misuse: Counter,
-    log_damaged: Counter,
     pub(crate) scrub_rounds: Counter,
-    log_repaired: Counter,
     members: BTreeMap<MemberState, Gauge>,
 }
 
@@ -99,15 +90,14 @@ impl NodeMetrics {
         }
         let mut members = BTreeMap::new();
         for state in MemberState::ALL {
-            let help = "Cluster nodes, by SWIM state.";
-            let labels = [("state", state.word())];
-            members.insert(state, meter.gauge("norikv_members", help, &labels)?);
+            members.insert(state, nori_swim::members_gauge(meter, state.word())?);
         }
         let counter = |name, help| meter.counter(name, help, &[]);
         let gauge = |name, help| meter.gauge(name, help, &[]);
         Ok(Self {
             requests,
             durations,
+            raft: raft::Metrics::register(meter)?,
             calls: gauge(
                 "norikv_calls",
                 "Requests in progress, including forwarded ones.",
@@ -135,9 +125,6 @@ impl NodeMetrics {
                 "1 while this node's flushes or compactions are behind its writes.",
             )?,
             forwarded: counter("norikv_forwarded", "Requests forwarded to another node.")?,
-            proposals: counter("norikv_proposals", "Writes proposed to Raft on this node.")?,
-            applied: counter("norikv_applied", "Log entries applied.")?,
-            groups_led: gauge("norikv_groups_led", "Groups that this node leads.")?,
             groups_asleep: gauge(
                 "norikv_groups_asleep",
                 "Idle groups that are quiesced on this node.",
@@ -210,31 +197,15 @@ impl NodeMetrics {
                 "norikv_cut_pause_milliseconds",
                 "How long writes were paused by the consistent cuts that this node took.",
             )?,
-            commits: counter("norikv_commits", "Log entries committed.")?,
             committed: BTreeMap::new(),
-            leader_changes: counter("norikv_leader_changes", "Leader changes seen.")?,
-            snapshots_sent: counter(
-                "norikv_snapshots_sent",
-                "Snapshot transfers that were completed.",
-            )?,
-            snapshots_failed: counter(
-                "norikv_snapshots_failed",
-                "Snapshot transfers that failed.",
-            )?,
             snapshots_resumed: counter(
                 "norikv_snapshots_resumed",
                 "Snapshot transfers that were resumed.",
             )?,
-            snapshots_installed: counter("norikv_snapshots_installed", "Snapshots installed.")?,
             frames_refused,
-            log_damaged: counter("norikv_log_damaged", "Log entries found unreadable.")?,
             scrub_rounds: counter(
                 "norikv_log_scrubs",
                 "Completed scans of the log for corruption.",
-            )?,
-            log_repaired: counter(
-                "norikv_log_repaired",
-                "Replicas whose corrupt log was repaired.",
             )?,
             misuse: counter(
                 "norikv_protocol_misuse",
@@ -264,25 +235,21 @@ impl NodeMetrics {
 
     pub(super) fn observe(&mut self, event: &Event) {
         match event {
-            Event::Raft { group, event } => match event {
-                raft::Event::CommitAdvanced { commit_index } => {
-                    let known = self.committed.entry(*group).or_insert(*commit_index);
-                    self.commits.add(commit_index.0.saturating_sub(known.0));
-                    *known = (*known).max(*commit_index);
-                }
-                raft::Event::LeaderChanged {
-                    leader: Some(_), ..
-                } => self.leader_changes.add(1),
-                raft::Event::EntriesDamaged { from, up_to } => {
-                    self.log_damaged.add(up_to.0 + 1 - from.0);
-                }
-                raft::Event::Repaired => self.log_repaired.add(1),
-                _ => {}
-            },
-            Event::SnapshotSent { ok: true, .. } => self.snapshots_sent.add(1),
-            Event::SnapshotSent { ok: false, .. } => self.snapshots_failed.add(1),
+            Event::Raft {
+                group,
+                event: raft::Event::CommitAdvanced { commit_index },
+            } => {
+                let known = self.committed.entry(*group).or_insert(*commit_index);
+                self.raft
+                    .commits
+                    .add(commit_index.0.saturating_sub(known.0));
+                *known = (*known).max(*commit_index);
+            }
+            Event::Raft { event, .. } => self.raft.count(event),
+            Event::SnapshotSent { ok: true, .. } => self.raft.snapshots_sent.add(1),
+            Event::SnapshotSent { ok: false, .. } => self.raft.snapshots_failed.add(1),
             Event::SnapshotResumed { .. } => self.snapshots_resumed.add(1),
-            Event::SnapshotInstalled { .. } => self.snapshots_installed.add(1),
+            Event::SnapshotInstalled { .. } => self.raft.snapshots_installed.add(1),
             Event::FrameRefused { reason, .. } => {
                 if let Some(counter) = self.frames_refused.get(reason.word()) {
                     counter.add(1);

@@ -321,7 +321,7 @@ impl Requests {
         // Note the stamp now: the next command may be stamped before this one is in the log.
         replica.time.note(time, cx.now);
         space::charge(cx, replica, &command, pending.written_bytes);
-        cx.metrics.proposals.add(1);
+        cx.metrics.raft.proposals.add(1);
         self.table.set_stage(id, Stage::Proposed);
         let proposal = raft::ProposalId(id.0);
         replicas.input(cx, group, raft::Input::Propose { proposal, command });
