@@ -1,12 +1,16 @@
 //! The settings of a member.
 
 use std::collections::BTreeSet;
+use std::panic::AssertUnwindSafe;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
+use nori_observe::Meter;
 use norikv_types::NodeId;
 
-use crate::Error;
+use crate::net::network::Network;
+use crate::{Error, Transport};
 
 /// The settings of a member. The same settings serve its first start and every restart.
 #[derive(Debug, Clone)]
@@ -16,6 +20,9 @@ pub struct Config {
     pub(crate) dir: PathBuf,
     pub(crate) address: String,
     pub(crate) origin: Origin,
+    pub(crate) network: Network,
+    /// The wrappers keep `Config` unwind safe, as it was released.
+    meter: Option<Arc<AssertUnwindSafe<Meter>>>,
     /// Where to listen, if that differs from the address at which peers reach this member.
     pub listen: Option<String>,
     /// A follower campaigns after one to two times this silence. Keep it well above a round trip
@@ -71,12 +78,30 @@ impl Config {
         )
     }
 
-    const fn new(id: NodeId, dir: PathBuf, address: String, origin: Origin) -> Self {
+    /// Replaces plain TCP with `transport`. All members must use compatible transports.
+    pub fn set_transport(&mut self, transport: impl Transport) {
+        self.network = Network::new(transport);
+    }
+
+    /// Records the series of the member and of its log in `meter`. Use [`Meter::with_labels`] to tell
+    /// several members or logs in one process apart. A restarted member continues its series. If one
+    /// conflicts with a series of the application, the start fails with `Invalid`.
+    pub fn set_meter(&mut self, meter: &Meter) {
+        self.meter = Some(Arc::new(AssertUnwindSafe(meter.clone())));
+    }
+
+    pub(crate) fn meter(&self) -> Option<&Meter> {
+        self.meter.as_ref().map(|meter| &meter.0)
+    }
+
+    fn new(id: NodeId, dir: PathBuf, address: String, origin: Origin) -> Self {
         Self {
             id,
             dir,
             address,
             origin,
+            network: Network::tcp(),
+            meter: None,
             listen: None,
             election_timeout: Duration::from_millis(300),
             request_timeout: Duration::from_secs(10),
@@ -97,7 +122,7 @@ impl Config {
         }
         let mut seen = BTreeSet::new();
         for address in addresses {
-            check_address(address)?;
+            self.network.check_address(address)?;
             if !seen.insert(address) {
                 return Err(Error::invalid(format!(
                     "two members have the address {address}"
@@ -135,17 +160,5 @@ impl Config {
         raft.election_timeout_max = 2 * self.election_timeout;
         raft.heartbeat_interval = self.heartbeat_interval();
         raft
-    }
-}
-
-pub(crate) fn check_address(address: &str) -> Result<(), Error> {
-    match address
-        .rsplit_once(':')
-        .map(|(host, port)| (host, port.parse::<u16>()))
-    {
-        Some((host, Ok(1..))) if !host.is_empty() => Ok(()),
-        _ => Err(Error::invalid(format!(
-            "{address:?} is not host:port with a port above 0"
-        ))),
     }
 }

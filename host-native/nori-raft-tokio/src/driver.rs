@@ -23,6 +23,7 @@ use tokio::time::{Instant, sleep_until};
 use crate::apply_worker::ApplyTask;
 use crate::disk::snapshot::{self, Header, Incoming};
 use crate::log_worker::{self, LogTask};
+use crate::metrics::Metrics;
 use crate::net::wire::Frame;
 use crate::net::{Arrival, transfer};
 use crate::proposal::RequestId;
@@ -43,10 +44,11 @@ pub(crate) struct Driver<R> {
     contacts: Contacts,
     retention: Retention,
     requests: Requests<R>,
+    metrics: Metrics,
     log: Sender<LogTask>,
     applier: Sender<ApplyTask>,
     /// Snapshots on their way to peers.
-    transfers: JoinSet<Result<Input, Error>>,
+    transfers: JoinSet<Result<(NodeId, bool), Error>>,
     /// The snapshot that Raft is deciding about.
     offered: Option<Incoming>,
     /// The proposals that Raft has yet to append or drop, in order, each with its sender.
@@ -65,6 +67,7 @@ pub(crate) struct Driver<R> {
 /// What wakes the driver.
 pub(crate) struct Sources<R> {
     pub(crate) requests: mpsc::UnboundedReceiver<Request<R>>,
+    pub(crate) successors: mpsc::Receiver<NodeId>,
     pub(crate) arrivals: mpsc::Receiver<Arrival>,
     pub(crate) reports: mpsc::UnboundedReceiver<Report<R>>,
     pub(crate) shutdown: watch::Receiver<()>,
@@ -78,6 +81,7 @@ impl<R> Driver<R> {
         mut peers: Peers,
         log: Sender<LogTask>,
         applier: Sender<ApplyTask>,
+        metrics: Metrics,
     ) -> Result<Self, Error> {
         peers.appended(&restored.entries);
         let settings = config.raft(peers.first_voters(), OsEntropy.draw());
@@ -90,6 +94,7 @@ impl<R> Driver<R> {
             contacts: Contacts::default(),
             retention: Retention::default(),
             requests: Requests::new(),
+            metrics,
             log,
             applier,
             transfers: JoinSet::new(),
@@ -126,6 +131,7 @@ impl<R> Driver<R> {
     async fn feed(&mut self, sources: &mut Sources<R>) -> Result<(), Error> {
         let Sources {
             requests,
+            successors,
             arrivals,
             reports,
             shutdown,
@@ -141,8 +147,11 @@ impl<R> Driver<R> {
             Some(report) = reports.recv() => self.handle_report(report)?,
             Some(arrival) = arrivals.recv(), if has_room => self.handle_arrival(arrival)?,
             Some(request) = requests.recv() => self.submit(request),
+            Some(to) = successors.recv() => self.transfer_leadership(to),
             Some(sent) = self.transfers.join_next() => {
-                self.input(sent.map_err(|error| Error::new(ErrorKind::Stopped, error))??);
+                let (to, ok) = sent.map_err(|error| Error::new(ErrorKind::Stopped, error))??;
+                self.metrics.transfer_ended(ok);
+                self.input(Input::SnapshotSent { to, ok });
             }
             () = sleep_until(timeout.map_or(self.next_tick, |due| due.min(self.next_tick))) => {}
         }
@@ -181,20 +190,38 @@ impl<R> Driver<R> {
             self.follow_roster();
         }
         self.caught_up_index = self.raft.commit_index();
+        (self.metrics).refresh(&self.raft.status(), &self.peers.roster);
+    }
+
+    /// On the leader, the members that respond and have caught up, including itself.
+    fn ready_members(&self) -> Vec<NodeId> {
+        let peers = self.raft.status().peers.into_iter().filter(|peer| {
+            peer.match_index >= self.caught_up_index.max(LogIndex(1))
+                && self.now().since(peer.last_contact) < self.config.election_timeout
+        });
+        peers.map(|peer| peer.id).chain([self.config.id]).collect()
+    }
+
+    /// Makes one attempt. The caller sees the result in the status, and asks again.
+    fn transfer_leadership(&mut self, to: NodeId) {
+        match self.raft.leader() {
+            Some(leader) if leader == to => {}
+            Some(leader) if leader != self.config.id => {
+                let term = self.raft.term();
+                self.peers.send(leader, &Frame::Transfer { term, to });
+            }
+            // A transfer blocks proposals, so a member that is down must not start one.
+            Some(_) if self.ready_members().contains(&to) => self.input(Input::Transfer {
+                proposal: CHANGE,
+                to,
+            }),
+            Some(_) | None => {}
+        }
     }
 
     /// Takes one step towards the roster. If Raft refuses it, the next tick tries again.
     fn follow_roster(&mut self) {
-        let mut peers = self.raft.status().peers;
-        peers.retain(|peer| {
-            peer.match_index >= self.caught_up_index.max(LogIndex(1))
-                && self.now().since(peer.last_contact) < self.config.election_timeout
-        });
-        let ready: Vec<_> = peers
-            .iter()
-            .map(|peer| peer.id)
-            .chain([self.config.id])
-            .collect();
+        let ready = self.ready_members();
         if let Some(current) = self.raft.configuration()
             && let Some(step) = self.peers.roster.next_change(current, &ready)
         {
@@ -249,6 +276,7 @@ impl<R> Driver<R> {
     fn propose(&mut self, from: NodeId, id: RequestId, term: Term, command: Bytes) -> bool {
         let is_taken = term == self.raft.term() && self.has_room();
         if is_taken {
+            self.metrics.common.proposals.add(1);
             self.proposing.push_back((from, id, term));
             self.input(Input::Propose {
                 proposal: COMMAND,
@@ -315,6 +343,10 @@ impl<R> Driver<R> {
                 }
             }
             Frame::Refused { id, term } => self.requests.refused(id, term),
+            Frame::Transfer { term, to } if term == self.raft.term() => {
+                self.transfer_leadership(to);
+            }
+            Frame::Transfer { .. } => {}
             Frame::LostEntries { term, acknowledged } => {
                 if self.raft.check_rollback(term, acknowledged) {
                     return Err(Error::lost_state(self.config.id));
@@ -336,6 +368,7 @@ impl<R> Driver<R> {
                 outcomes,
                 roster,
             } => {
+                (self.metrics.common.applied).add(last.index.0 - self.applied.index.0);
                 self.applied = last;
                 self.input(Input::Applied(last.index));
                 if let Some(roster) = roster {
@@ -358,8 +391,8 @@ impl<R> Driver<R> {
                 self.input(Input::SnapshotExported { to, snapshot });
                 if let Some(route) = route {
                     let path = snapshot::path(&self.config.dir);
-                    self.transfers
-                        .spawn(transfer::send(route, self.raft.term(), file, path));
+                    let (network, term) = (self.config.network.clone(), self.raft.term());
+                    (self.transfers).spawn(transfer::send(network, route, term, file, path));
                 }
             }
             Report::Installed(Header { last, roster }) => {
@@ -449,6 +482,7 @@ impl<R> Driver<R> {
     }
 
     fn handle_event(&mut self, event: Event) {
+        self.metrics.count(&event);
         match event {
             // A read starts a round of heartbeats, which tells the waiting follower at once.
             Event::CommitAdvanced { commit_index } if self.awaited.is_some() => {
@@ -508,6 +542,7 @@ fn ready<T, E>(count: usize, mut next: impl FnMut() -> Result<T, E>) -> impl Ite
 }
 
 const COMMAND: ProposalId = ProposalId(0);
+/// A change of the members or of the leader. No request waits for its result.
 const CHANGE: ProposalId = ProposalId(1);
 /// A read that no request waits for.
 const ANNOUNCEMENT: ReadId = ReadId(u64::MAX);

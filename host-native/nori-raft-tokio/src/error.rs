@@ -65,6 +65,15 @@ impl Error {
         Self::new(ErrorKind::Stopped, "the member was shut down")
     }
 
+    pub(crate) fn task_lost() -> Self {
+        let detail = "the member's task panicked, or its runtime shut down";
+        Self::new(ErrorKind::Stopped, detail)
+    }
+
+    pub(crate) fn meter(cause: impl Display) -> Self {
+        Self::invalid(format!("cannot register the member's metrics: {cause}"))
+    }
+
     pub(crate) fn removed(id: NodeId) -> Self {
         Self::new(
             ErrorKind::Removed,

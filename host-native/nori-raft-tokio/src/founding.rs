@@ -7,6 +7,7 @@
 use tokio::sync::watch;
 
 use crate::config::Origin;
+use crate::net::network::Network;
 use crate::net::wire::{Introduction, identify};
 use crate::roster::Peer;
 use crate::status::Phase;
@@ -20,8 +21,10 @@ pub(crate) async fn find_founders(
 ) -> Result<Vec<Peer>, Error> {
     loop {
         let found = match &config.origin {
-            Origin::Founders(addresses) => ask_founders(addresses, own).await,
-            Origin::Seed(seed) => ask_member(seed).await.map(|it| it.identity.founders),
+            Origin::Founders(addresses) => ask_founders(&config.network, addresses, own).await,
+            Origin::Seed(seed) => ask_member(&config.network, seed)
+                .await
+                .map(|it| it.identity.founders),
         };
         match found {
             Ok(founders) if founders.iter().any(|it| it.id == own.id && it != own) => {
@@ -40,8 +43,8 @@ pub(crate) async fn find_founders(
 }
 
 /// Asks a member that knows its group.
-pub(crate) async fn ask_member(address: &str) -> Result<Introduction, Error> {
-    let introduction = ask(address).await?;
+pub(crate) async fn ask_member(network: &Network, address: &str) -> Result<Introduction, Error> {
+    let introduction = ask(network, address).await?;
     match introduction.identity.group() {
         Some(_) => Ok(introduction),
         None => Err(Error::unavailable(format!(
@@ -50,19 +53,23 @@ pub(crate) async fn ask_member(address: &str) -> Result<Introduction, Error> {
     }
 }
 
-async fn ask(address: &str) -> Result<Introduction, Error> {
+async fn ask(network: &Network, address: &str) -> Result<Introduction, Error> {
     let failed = |error| Error::unavailable(format!("no member responds at {address}: {error}"));
-    identify(address).await.map_err(failed)
+    identify(network, address).await.map_err(failed)
 }
 
-async fn ask_founders(addresses: &[String], own: &Peer) -> Result<Vec<Peer>, Error> {
+async fn ask_founders(
+    network: &Network,
+    addresses: &[String],
+    own: &Peer,
+) -> Result<Vec<Peer>, Error> {
     let mut founders = Vec::new();
     for address in addresses {
         if *address == own.address {
             founders.push(Ok(own.clone()));
             continue;
         }
-        let Introduction { identity, planned } = match ask(address).await {
+        let Introduction { identity, planned } = match ask(network, address).await {
             Ok(introduction) => introduction,
             Err(error) => {
                 // A later founder may know the group already.

@@ -14,12 +14,15 @@ mod log_worker;
 pub mod lsm;
 mod machine;
 mod member;
+mod metrics;
 mod net;
 mod proposal;
 mod roster;
 mod state_machine;
 mod status;
 mod strict;
+mod transport;
+mod watch;
 mod worker;
 
 pub use config::Config;
@@ -29,8 +32,11 @@ pub use member::Member;
 pub use proposal::COMMAND_BYTES_MAX;
 pub use state_machine::{Replicated, StateMachine};
 pub use status::Status;
+pub use transport::Transport;
+pub use watch::Watch;
 
 // The types of other crates that appear in this crate's signatures, and its runtime.
+pub use nori_observe;
 pub use norikv_types::{Applied, LogIndex, NodeId, Term};
 pub use tokio;
 

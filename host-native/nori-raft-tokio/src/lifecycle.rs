@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use tokio::net::TcpListener;
+use nori_raft::NodeId;
 use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinSet, spawn_blocking};
 
@@ -11,8 +11,10 @@ use crate::disk::Stored;
 use crate::disk::identity::{End, Identity};
 use crate::driver::{Driver, Peers, Request, Sources};
 use crate::machine::Machine;
+use crate::metrics::Metrics;
 use crate::net::Arrival;
 use crate::net::listener::Listener;
+use crate::net::network::Acceptor;
 use crate::status::Phase;
 use crate::worker::{self, Report, Reports, blocking};
 use crate::{Config, Error, ErrorKind, founding, log_worker};
@@ -28,9 +30,11 @@ pub(crate) struct Lifecycle<M> {
 impl<M: Machine> Lifecycle<M> {
     pub(crate) async fn run(
         self,
-        socket: TcpListener,
+        acceptor: Box<dyn Acceptor>,
         stored: Stored,
+        metrics: Metrics,
         requests: mpsc::UnboundedReceiver<Request<M::Response>>,
+        successors: mpsc::Receiver<NodeId>,
         shutdown: watch::Receiver<()>,
     ) {
         let lock = Arc::clone(&stored.log);
@@ -38,6 +42,7 @@ impl<M: Machine> Lifecycle<M> {
         let (reporter, reports) = mpsc::unbounded_channel();
         let mut sources = Sources {
             requests,
+            successors,
             arrivals,
             reports,
             shutdown,
@@ -50,7 +55,7 @@ impl<M: Machine> Lifecycle<M> {
         let mut connections = JoinSet::new();
         let driving = async {
             match self
-                .prepare(stored, inbox, reporter, &mut sources.shutdown)
+                .prepare(stored, metrics, inbox, reporter, &mut sources.shutdown)
                 .await
             {
                 Ok(driver) => driver.run(&mut sources, &self.phase).await,
@@ -59,7 +64,7 @@ impl<M: Machine> Lifecycle<M> {
         };
         let reason = tokio::select! {
             reason = driving => reason,
-            never = listener.run(socket, &mut connections) => match never {},
+            never = listener.run(acceptor, &mut connections) => match never {},
         };
         connections.shutdown().await;
         let reason = self.finish(sources, reason).await;
@@ -76,6 +81,7 @@ impl<M: Machine> Lifecycle<M> {
     async fn prepare(
         &self,
         stored: Stored,
+        metrics: Metrics,
         inbox: mpsc::Sender<Arrival>,
         reports: Reports<M::Response>,
         shutdown: &mut watch::Receiver<()>,
@@ -116,7 +122,12 @@ impl<M: Machine> Lifecycle<M> {
             reports,
             |tasks, reports| applier.run(tasks, reports),
         )?;
-        let peers = Peers::new(identity, snapshot.roster, inbox);
+        let peers = Peers::new(
+            self.config.network.clone(),
+            identity,
+            snapshot.roster,
+            inbox,
+        );
         Driver::new(
             self.config.clone(),
             raft,
@@ -124,6 +135,7 @@ impl<M: Machine> Lifecycle<M> {
             peers,
             log,
             applier,
+            metrics,
         )
     }
 
@@ -155,5 +167,5 @@ impl<M: Machine> Lifecycle<M> {
     }
 }
 
-/// Frames that wait for the driver. Beyond them, TCP slows the peers down.
+/// Frames that wait for the driver. Beyond them, the connections slow the peers down.
 const INBOX_MAX: usize = 64;

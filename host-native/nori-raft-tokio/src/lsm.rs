@@ -69,6 +69,12 @@ impl<C: Command> Store<C> {
                  leave `Options::keyspaces` empty, and choose another compaction",
             ));
         }
+        if options.batch_bytes_max != nori_lsm::BATCH_BYTES_MAX {
+            return Err(invalid(
+                "all members must accept the same commands; leave `Options::batch_bytes_max` at \
+                 its default",
+            ));
+        }
         if options.mode != OpenMode::ReadWrite {
             return Err(invalid("a replicated store cannot be read-only"));
         }
@@ -121,7 +127,10 @@ impl<C: Command> DurableStateMachine for Store<C> {
         let response = command.apply(&mut keys);
         // The limits are the same on all members, so all of them skip such a command.
         let (written, response) = match keys.0.refusal().cloned() {
-            Some(limit) => (self.lsm.put(POSITION_KEY, &position.to_bytes()), Err(limit)),
+            Some(limit) => (
+                self.lsm.put(POSITION_KEY, &position.to_bytes()),
+                Err(user_limit(limit)),
+            ),
             None => {
                 let response = response.map_err(io::Error::other)?;
                 (keys.0.commit(), Ok(response))
@@ -187,6 +196,17 @@ fn stored_key(key: &[u8]) -> Vec<u8> {
 
 fn user_entry(entry: Result<(Bytes, Bytes), Error>) -> Result<(Bytes, Bytes), Error> {
     entry.map(|(key, value)| (key.slice(1..), value))
+}
+
+/// States a key's size without its prefix.
+fn user_limit(limit: Error) -> Error {
+    match limit {
+        Error::KeyTooLarge { bytes, max } => Error::KeyTooLarge {
+            bytes: bytes - 1,
+            max: max - 1,
+        },
+        other => other,
+    }
 }
 
 /// The position shares a keyspace with the user's keys, so that one step can replace them all.

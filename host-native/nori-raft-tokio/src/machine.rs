@@ -12,8 +12,9 @@ use std::path::Path;
 
 use nori_raft::{LogIndex, SnapshotMeta};
 
+use crate::disk::checkpoint::Checkpoint;
 use crate::disk::snapshot::{self, Header};
-use crate::{Error, Replicated, StateMachine};
+use crate::{Error, ErrorKind, Replicated, StateMachine};
 
 pub(crate) trait Machine: Replicated {
     /// Takes the state over for the member whose directory has the random number `directory`, which
@@ -53,6 +54,14 @@ pub(crate) struct Export {
 
 impl<M: StateMachine> Machine for M {
     fn recover(&mut self, dir: &Path) -> Result<Header, Error> {
+        // The log may be released beyond the snapshot, if there is one at all.
+        if Checkpoint::exists(dir) {
+            let detail = format!(
+                "{} belongs to a member with a durable state; start it with `start_durable`",
+                dir.display()
+            );
+            return Err(Error::new(ErrorKind::Foreign, detail));
+        }
         snapshot::load(dir, self)
     }
 

@@ -6,23 +6,22 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use nori_env::{Entropy, OsEntropy};
 use norikv_types::{Applied, NodeId};
-use tokio::net::TcpListener;
 use tokio::sync::{RwLock, Semaphore, mpsc, oneshot, watch};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::apply_worker::SharedMachine;
-use crate::config::check_address;
 use crate::disk::identity::Identity;
 use crate::driver::Request;
 use crate::lifecycle::Lifecycle;
 use crate::machine::Machine;
+use crate::metrics::Metrics;
 use crate::proposal::{Operation, Proposal, RequestId};
 use crate::status::Phase;
 use crate::strict::Strict;
 use crate::worker::{Outcome, blocking};
 use crate::{
     COMMAND_BYTES_MAX, Config, Durable, DurableStateMachine, Error, ErrorKind, Replicated,
-    StateMachine, Status, disk, founding,
+    StateMachine, Status, Watch, disk, founding,
 };
 
 /// A running member of a group. Every call works on every member, whether it leads or not.
@@ -37,6 +36,8 @@ struct Shared<M: Replicated> {
     identity: watch::Receiver<Identity>,
     phase: watch::Receiver<Phase>,
     requests: mpsc::UnboundedSender<Request<M::Response>>,
+    /// The members that callers want as the leader.
+    successors: mpsc::Sender<NodeId>,
     /// The free bytes for requests.
     room: Arc<Semaphore>,
     session: u64,
@@ -79,7 +80,7 @@ impl<M: Replicated> Member<M> {
     {
         config.check()?;
         let address = config.listen.as_ref().unwrap_or(&config.address);
-        let socket = TcpListener::bind(address).await.map_err(|error| {
+        let acceptor = config.network.listen(address).await.map_err(|error| {
             Error::new(
                 ErrorKind::Io,
                 format!("cannot listen on {address}: {error}"),
@@ -87,6 +88,12 @@ impl<M: Replicated> Member<M> {
         })?;
         let open = move || Ok((disk::open(&config, &mut machine)?, config, machine));
         let (stored, config, machine) = blocking(open).await?;
+        if let Some(meter) = config.meter() {
+            stored.log.set_meter(meter).map_err(Error::meter)?;
+        }
+        // Without a meter the series are recorded all the same, once per batch, and never read.
+        let meter = config.meter().cloned().unwrap_or_default();
+        let metrics = Metrics::register(&meter, stored.raft.applied).map_err(Error::meter)?;
         let lifecycle = Lifecycle {
             config: config.clone(),
             machine: Arc::new(RwLock::new(Some(machine))),
@@ -94,18 +101,21 @@ impl<M: Replicated> Member<M> {
             phase: watch::Sender::new(Phase::Founding("no peer has responded".into())),
         };
         let (requests, queue) = mpsc::unbounded_channel();
+        let (successors, wanted) = mpsc::channel(1);
         let shared = Shared {
             config,
             machine: Arc::clone(&lifecycle.machine),
             identity: lifecycle.identity.subscribe(),
             phase: lifecycle.phase.subscribe(),
             requests,
+            successors,
             room: Arc::new(Semaphore::new(REQUESTS_BYTES_MAX)),
             session: OsEntropy.draw(),
             next_number: AtomicU64::new(0),
             shutdown: watch::Sender::new(()),
         };
-        tokio::spawn(lifecycle.run(socket, stored, queue, shared.shutdown.subscribe()));
+        let shutdown = shared.shutdown.subscribe();
+        tokio::spawn(lifecycle.run(acceptor, stored, metrics, queue, wanted, shutdown));
         Ok(Self(Arc::new(shared)))
     }
 
@@ -159,10 +169,11 @@ impl<M: Replicated> Member<M> {
     /// [`Applied::Yes`] if it is still catching up: the group then finishes the change by itself.
     pub async fn add_member(&self, address: impl ToString) -> Result<NodeId, Error> {
         let (address, deadline) = (address.to_string(), self.deadline());
-        check_address(&address)?;
+        let network = &self.0.config.network;
+        network.check_address(&address)?;
         self.wait_until(deadline, |_| true).await?;
         let joiner = loop {
-            match founding::ask_member(&address).await {
+            match founding::ask_member(network, &address).await {
                 Ok(introduction) => break introduction.identity,
                 Err(error) if Instant::now() >= deadline => return Err(error),
                 Err(_) => sleep(self.0.config.heartbeat_interval()).await,
@@ -207,6 +218,39 @@ impl<M: Replicated> Member<M> {
         }
     }
 
+    /// Makes the voter `to` the leader, and returns once this member sees it lead. Call it before you
+    /// stop the leader, so that the group does not wait for an election timeout.
+    ///
+    /// The leader waits until `to` has caught up. Proposals then pause for about one round trip.
+    ///
+    /// # Errors
+    /// `Invalid` if `to` is not a voter. `Unavailable` after the timeout, for example if `to` is down.
+    pub async fn transfer_leadership(&self, to: NodeId) -> Result<(), Error> {
+        let deadline = self.deadline();
+        // After a read, the status is not stale.
+        self.request(None, deadline).await?;
+        if self.status().is_some_and(|it| !it.voters.contains(&to)) {
+            return Err(Error::invalid(format!("{to} is not a voter of this group")));
+        }
+        while Instant::now() < deadline {
+            // If another caller's request fills the channel, the next round asks again.
+            _ = self.0.successors.try_send(to);
+            let retry = deadline.min(Instant::now() + self.0.config.election_timeout);
+            match self.wait_until(retry, |it| it.leader == Some(to)).await {
+                Err(error) if error.kind == ErrorKind::Unavailable => {}
+                result => return result,
+            }
+        }
+        let detail = format!("timed out: {to} has not taken over; check that it runs and keeps up");
+        Err(Error::unavailable(detail).with_applied(Applied::Unknown))
+    }
+
+    /// Returns a watch that reports each change of the leader or of the membership.
+    #[must_use]
+    pub fn watch(&self) -> Watch {
+        Watch::new(self.0.phase.clone())
+    }
+
     /// This member's view; `None` until it knows its group, and after it has stopped.
     #[must_use]
     pub fn status(&self) -> Option<Status> {
@@ -237,10 +281,7 @@ impl<M: Replicated> Member<M> {
             .as_deref()
         {
             Ok(Phase::Stopped(reason)) => reason.clone(),
-            _ => Error::new(
-                ErrorKind::Stopped,
-                "the member's task panicked, or its runtime shut down",
-            ),
+            _ => Error::task_lost(),
         }
     }
 

@@ -1,9 +1,11 @@
-//! TCP between members. A connection carries frames in one direction, or one snapshot.
+//! Connections between members. Each carries frames in one direction, or one snapshot.
 //!
 //! **Invariant: a frame arrives at most once, and only at the directory that it was meant for.**
 
 pub(crate) mod link;
 pub(crate) mod listener;
+pub(crate) mod network;
+mod tcp;
 pub(crate) mod transfer;
 pub(crate) mod wire;
 
@@ -17,7 +19,7 @@ pub(crate) enum Arrival {
     /// A member of this group has connected.
     Connected(Peer),
     Frame(NodeId, wire::Frame),
-    /// A frame of this member is arriving slowly.
+    /// Bytes from this member keep arriving, but none has completed a Raft message for a while.
     Receiving(NodeId),
     /// A snapshot has arrived, and is verified and synced.
     Snapshot {

@@ -19,6 +19,10 @@ pub(crate) struct Checkpoint {
 }
 
 impl Checkpoint {
+    pub(crate) fn exists(dir: &Path) -> bool {
+        dir.join(NAME).exists()
+    }
+
     /// Without a file, the checkpoint is before the first entry.
     pub(crate) fn load(dir: &Path) -> Result<Self, Error> {
         let path = dir.join(NAME);

@@ -8,11 +8,13 @@ use tokio::sync::mpsc;
 use crate::disk::identity::Identity;
 use crate::net::Arrival;
 use crate::net::link::Link;
+use crate::net::network::Network;
 use crate::net::wire::{Frame, Route};
 use crate::proposal::Proposal;
 use crate::roster::{Peer, Roster};
 
 pub(crate) struct Peers {
+    network: Network,
     identity: Identity,
     /// The applied roster.
     pub(super) roster: Roster,
@@ -26,11 +28,13 @@ pub(crate) struct Peers {
 
 impl Peers {
     pub(crate) const fn new(
+        network: Network,
         identity: Identity,
         roster: Roster,
         inbox: mpsc::Sender<Arrival>,
     ) -> Self {
         Self {
+            network,
             identity,
             roster,
             callers: BTreeMap::new(),
@@ -63,7 +67,8 @@ impl Peers {
         if self.links.get(&to).map(|link| &link.route.to) != self.find(to)
             && let Some(route) = self.route(to)
         {
-            self.links.insert(to, Link::new(route, self.inbox.clone()));
+            let link = Link::new(self.network.clone(), route, self.inbox.clone());
+            self.links.insert(to, link);
         }
         self.links.get(&to).is_some_and(|link| link.send(frame))
     }

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::io::{AsyncWriteExt, BufWriter};
-use tokio::net::TcpStream;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 use tokio::task::AbortHandle;
 
 use super::Arrival;
+use super::network::{Connection, Network};
 use super::wire::{self, Frame, Hello, Route};
 
 pub(crate) struct Link {
@@ -28,9 +28,9 @@ struct Queued {
 }
 
 impl Link {
-    pub(crate) fn new(route: Route, inbox: mpsc::Sender<Arrival>) -> Self {
+    pub(crate) fn new(network: Network, route: Route, inbox: mpsc::Sender<Arrival>) -> Self {
         let (queue, frames) = mpsc::unbounded_channel();
-        let task = tokio::spawn(run(route.clone(), frames, inbox)).abort_handle();
+        let task = tokio::spawn(run(network, route.clone(), frames, inbox)).abort_handle();
         Self {
             route,
             queue,
@@ -64,6 +64,7 @@ impl Drop for Link {
 }
 
 async fn run(
+    network: Network,
     route: Route,
     mut frames: mpsc::UnboundedReceiver<Queued>,
     inbox: mpsc::Sender<Arrival>,
@@ -71,7 +72,7 @@ async fn run(
     let (peer, hello) = (route.to.clone(), Hello::Frames(route));
     let mut logged = String::new();
     while let Some(first) = frames.recv().await {
-        let (result, mut unsent) = match wire::connect(&peer.address, &hello).await {
+        let (result, mut unsent) = match wire::connect(&network, &peer.address, &hello).await {
             Ok(stream) => (write(stream, first, &mut frames).await, Vec::new()),
             Err(error) => (Err(error), vec![first]),
         };
@@ -91,11 +92,11 @@ async fn run(
 }
 
 async fn write(
-    mut stream: TcpStream,
+    stream: Connection,
     first: Queued,
     frames: &mut mpsc::UnboundedReceiver<Queued>,
 ) -> io::Result<()> {
-    let (reader, writer) = stream.split();
+    let (reader, writer) = tokio::io::split(stream);
     let writing = async {
         let (mut writer, mut next) = (BufWriter::new(writer), Some(first));
         while let Some(queued) = next {

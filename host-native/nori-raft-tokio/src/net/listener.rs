@@ -5,13 +5,13 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, BufReader};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::io::{AsyncRead, AsyncWrite, BufReader};
 use tokio::sync::{Semaphore, mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
-use super::wire::{self, Admission, Hello, Introduction, Route};
+use super::network::{Acceptor, Handshake};
+use super::wire::{self, Admission, Frame, Hello, Introduction, Route};
 use super::{Arrival, transfer};
 use crate::Config;
 use crate::disk::identity::Identity;
@@ -40,20 +40,20 @@ impl Listener {
 
     pub(crate) async fn run(
         self,
-        socket: TcpListener,
+        mut acceptor: Box<dyn Acceptor>,
         connections: &mut JoinSet<()>,
     ) -> Infallible {
         let this = Arc::new(self);
         loop {
-            let accepted = socket.accept().await;
+            let accepted = acceptor.accept().await;
             while connections.try_join_next().is_some() {}
             match accepted {
                 Ok(_) if connections.len() >= CONNECTIONS_MAX => {}
-                Ok((stream, remote)) => {
+                Ok(handshake) => {
                     let this = Arc::clone(&this);
                     connections.spawn(async move {
-                        if let Err(error) = this.serve(stream).await {
-                            tracing::debug!(%remote, %error, "connection closed");
+                        if let Err(error) = this.serve(handshake).await {
+                            tracing::debug!(%error, "connection closed");
                         }
                     });
                 }
@@ -65,25 +65,24 @@ impl Listener {
         }
     }
 
-    async fn serve(&self, mut stream: TcpStream) -> io::Result<()> {
-        stream.set_nodelay(true)?;
+    async fn serve(&self, handshake: Handshake) -> io::Result<()> {
+        let mut stream = wire::in_time(handshake).await?;
         let hello = wire::in_time(wire::read_hello(&mut stream)).await?;
         let identity = self.identity.borrow().clone();
         let (Hello::Frames(route) | Hello::Snapshot { route, .. }) = &hello else {
             let planned = self.config.founders().to_vec();
-            return stream
-                .write_all(&wire::encode(&Introduction { identity, planned }))
-                .await;
+            let introduction = wire::encode(&Introduction { identity, planned });
+            return wire::send(&mut stream, &introduction).await;
         };
         let admission = self.admit(&identity, route);
-        stream.write_all(&wire::encode(&admission)).await?;
+        wire::send(&mut stream, &wire::encode(&admission)).await?;
         admission.map_err(io::Error::other)?;
-        let (reader, mut writer) = stream.split();
+        let (reader, mut writer) = tokio::io::split(stream);
         tokio::select! {
             result = self.receive(route, &hello, reader) => result?,
             error = keep_alive(&mut writer) => return Err(error),
         }
-        writer.write_u8(wire::DONE).await
+        wire::send(&mut writer, &[wire::DONE]).await
     }
 
     fn admit(&self, identity: &Identity, route: &Route) -> Admission {
@@ -124,9 +123,9 @@ impl Listener {
                 })
                 .await;
         }
+        let mut last_report = Instant::now();
         loop {
-            let mut last_report = Instant::now();
-            let progress = || {
+            let mut progress = || {
                 if last_report.elapsed() >= self.config.heartbeat_interval() {
                     last_report = Instant::now();
                     // If the inbox is full, the next bytes report it.
@@ -134,7 +133,12 @@ impl Listener {
                 }
             };
             let frame =
-                wire::read_with_progress(&mut reader, wire::FRAME_BYTES_MAX, progress).await?;
+                wire::read_with_progress(&mut reader, wire::FRAME_BYTES_MAX, &mut progress).await?;
+            match frame {
+                Frame::Raft(_) => last_report = Instant::now(),
+                // Many small proposals delay a heartbeat's response as one large frame does.
+                _ => progress(),
+            }
             self.deliver(Arrival::Frame(from, frame)).await?;
         }
     }
@@ -147,7 +151,7 @@ impl Listener {
 async fn keep_alive(to: &mut (impl AsyncWrite + Unpin)) -> io::Error {
     loop {
         sleep(wire::KEEP_ALIVE_INTERVAL).await;
-        if let Err(error) = to.write_u8(wire::KEEP_ALIVE).await {
+        if let Err(error) = wire::send(to, &[wire::KEEP_ALIVE]).await {
             return error;
         }
     }

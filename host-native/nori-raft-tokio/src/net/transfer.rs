@@ -4,44 +4,44 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use nori_raft::{Input, SnapshotMeta, Term};
+use nori_raft::{NodeId, SnapshotMeta, Term};
 use tokio::fs::File;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncSeekExt, AsyncWriteExt, BufReader};
 use tokio::task::spawn_blocking;
 
+use super::network::Network;
 use super::wire::{self, Hello, Route};
 use crate::Error;
 use crate::disk::checked_file;
 use crate::disk::snapshot::Header;
 
-/// Sends `file`, which was opened at `path`. Fails only if the file is damaged.
+/// Sends `file`, which was opened at `path`. Returns the peer, and whether it has received the file.
+/// Fails only if the file is corrupt.
 pub(crate) async fn send(
+    network: Network,
     route: Route,
     term: Term,
     file: std::fs::File,
     path: PathBuf,
-) -> Result<Input, Error> {
+) -> Result<(NodeId, bool), Error> {
     let to = route.to.id;
     let (file, _) = verify(file)
         .await
         .map_err(|error| Error::io(&path, error))?;
-    let sent = stream(route, term, file).await;
+    let sent = stream(&network, route, term, file).await;
     if let Err(error) = &sent {
         tracing::warn!(peer = %to, %error, "cannot send a snapshot");
         // Raft asks again at once, and each attempt reads the whole file.
         tokio::time::sleep(Duration::from_secs(1)).await;
     }
-    Ok(Input::SnapshotSent {
-        to,
-        ok: sent.is_ok(),
-    })
+    Ok((to, sent.is_ok()))
 }
 
-async fn stream(route: Route, term: Term, mut file: File) -> io::Result<()> {
+async fn stream(network: &Network, route: Route, term: Term, mut file: File) -> io::Result<()> {
     file.rewind().await?;
     let (address, bytes) = (route.to.address.clone(), file.metadata().await?.len());
-    let mut stream = wire::connect(&address, &Hello::Snapshot { route, term, bytes }).await?;
-    let (reader, mut writer) = stream.split();
+    let stream = wire::connect(network, &address, &Hello::Snapshot { route, term, bytes }).await?;
+    let (reader, mut writer) = tokio::io::split(stream);
     let mut file = BufReader::with_capacity(CHUNK_BYTES, file);
     tokio::try_join!(
         tokio::io::copy_buf(&mut file, &mut writer),

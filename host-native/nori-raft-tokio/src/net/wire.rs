@@ -3,12 +3,12 @@
 use std::io;
 use std::time::Duration;
 
-use nori_raft::{Bytes, Message, Term, Version};
+use nori_raft::{Bytes, Message, NodeId, Term, Version};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
+use super::network::{Connection, Network};
 use crate::disk::identity::Identity;
 use crate::proposal::RequestId;
 use crate::roster::Peer;
@@ -66,33 +66,49 @@ pub(crate) enum Frame {
     },
     /// The receiver's removal is committed.
     Removed,
+    /// Asks the leader of `term` to make `to` the leader.
+    Transfer {
+        term: Term,
+        to: NodeId,
+    },
 }
 
 /// Asks who listens at `address`.
-pub(crate) async fn identify(address: &str) -> io::Result<Introduction> {
-    Ok(greet(address, &Hello::Identify).await?.1)
+pub(crate) async fn identify(network: &Network, address: &str) -> io::Result<Introduction> {
+    Ok(greet(network, address, &Hello::Identify).await?.1)
 }
 
 /// Opens a connection that the peer has admitted.
-pub(super) async fn connect(address: &str, hello: &Hello) -> io::Result<TcpStream> {
-    let (stream, admission): (_, Admission) = greet(address, hello).await?;
+pub(super) async fn connect(
+    network: &Network,
+    address: &str,
+    hello: &Hello,
+) -> io::Result<Connection> {
+    let (stream, admission): (_, Admission) = greet(network, address, hello).await?;
     admission.map(|()| stream).map_err(io::Error::other)
 }
 
-async fn greet<T: DeserializeOwned>(address: &str, hello: &Hello) -> io::Result<(TcpStream, T)> {
+async fn greet<T: DeserializeOwned>(
+    network: &Network,
+    address: &str,
+    hello: &Hello,
+) -> io::Result<(Connection, T)> {
     in_time(async {
-        let mut stream = TcpStream::connect(address).await?;
-        stream.set_nodelay(true)?;
-        stream
-            .write_all(&[&MAGIC[..], &encode(hello)].concat())
-            .await?;
+        let mut stream = network.connect(address).await?;
+        send(&mut stream, &[&MAGIC[..], &encode(hello)].concat()).await?;
         let answer = read(&mut stream, HELLO_BYTES_MAX).await?;
         Ok((stream, answer))
     })
     .await
 }
 
-pub(super) async fn read_hello(stream: &mut TcpStream) -> io::Result<Hello> {
+/// Writes and flushes, since a transport may buffer.
+pub(super) async fn send(to: &mut (impl AsyncWrite + Unpin), bytes: &[u8]) -> io::Result<()> {
+    to.write_all(bytes).await?;
+    to.flush().await
+}
+
+pub(super) async fn read_hello(stream: &mut Connection) -> io::Result<Hello> {
     if stream.read_u64_le().await?.to_le_bytes() != MAGIC {
         return Err(io::Error::other("the peer uses a different protocol"));
     }

@@ -16,6 +16,7 @@ async fn proposal_that_never_left_counts_as_refused() {
     };
     let (inbox, mut arrivals) = mpsc::channel(8);
     let link = Link::new(
+        Network::tcp(),
         Route {
             group: 1,
             from: peer(1),
