@@ -4,8 +4,13 @@
 mod calls;
 mod connections;
 mod directories;
+mod durable;
 mod group;
+mod leadership;
 mod members;
+mod metrics;
 mod processes;
 mod slow;
+mod store;
+mod transports;
 mod upgrades;

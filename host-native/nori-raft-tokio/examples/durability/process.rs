@@ -1,0 +1,78 @@
+//! The driver's end of a member's process.
+
+use std::collections::BTreeMap;
+use std::process::Stdio;
+use std::time::Duration;
+
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::process::{Child, Command};
+use tokio::sync::{mpsc, watch};
+use tokio::task::JoinHandle;
+
+use super::Result;
+use super::member::{Order, Report, SETUP, Setup};
+
+/// The number of acknowledged commands of each writer.
+pub(super) type Ledger = watch::Sender<BTreeMap<u64, u64>>;
+
+pub(super) struct Process {
+    pub(super) id: u64,
+    child: Child,
+    reports: mpsc::UnboundedReceiver<Report>,
+    reader: JoinHandle<()>,
+}
+
+impl Process {
+    pub(super) fn start(setup: &Setup, arguments: &[&str], ledger: Ledger) -> Result<Self> {
+        let mut child = Command::new(std::env::current_exe()?)
+            .args(arguments)
+            .env(SETUP, serde_json::to_string(setup)?)
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .kill_on_drop(true)
+            .spawn()?;
+        let mut lines = BufReader::new(child.stdout.take().ok_or("no output")?).lines();
+        let (sender, reports) = mpsc::unbounded_channel();
+        let reader = tokio::spawn(async move {
+            while let Ok(Some(line)) = lines.next_line().await {
+                match serde_json::from_str(&line) {
+                    Ok(Report::Acknowledged { writer, count }) => {
+                        ledger.send_modify(|ledger| _ = ledger.insert(writer, count));
+                    }
+                    Ok(report) => _ = sender.send(report),
+                    // A test harness prints lines of its own.
+                    Err(_) => {}
+                }
+            }
+        });
+        Ok(Self {
+            id: setup.id,
+            child,
+            reports,
+            reader,
+        })
+    }
+
+    pub(super) async fn order(&mut self, order: Order) -> Result<Report> {
+        let input = self.child.stdin.as_mut().ok_or("no input")?;
+        let line = serde_json::to_string(&order)? + "\n";
+        input.write_all(line.as_bytes()).await?;
+        match tokio::time::timeout(TIMEOUT, self.reports.recv()).await? {
+            Some(Report::Failed(reason)) => Err(format!("member {}: {reason}", self.id).into()),
+            Some(report) => Ok(report),
+            None => Err(format!("member {} has exited", self.id).into()),
+        }
+    }
+
+    /// Sends `SIGKILL`, and waits until the ledger has all that the process printed.
+    pub(super) async fn kill(mut self) -> Result<()> {
+        self.child.kill().await?;
+        self.reader.await?;
+        match self.reports.recv().await {
+            Some(report) => Err(format!("member {}: {report:?}", self.id).into()),
+            None => Ok(()),
+        }
+    }
+}
+
+pub(super) const TIMEOUT: Duration = Duration::from_mins(20);
