@@ -144,6 +144,11 @@ impl ManifestGuard<'_> {
         self.write(|manifest| manifest.forget_dropped(ids))
     }
 
+    /// See [`Manifest::store_ttl`].
+    pub(crate) fn store_ttl(&mut self, id: u16, ttl_ms: Option<u64>) -> Result<(), Error> {
+        self.write(|manifest| manifest.store_ttl(id, ttl_ms))
+    }
+
     /// See [`Lsm::repair_manifest`](crate::Lsm::repair_manifest).
     pub(crate) fn repair(&mut self) -> Result<Option<Error>, Error> {
         let found = self.manifest.find_corruption()?;

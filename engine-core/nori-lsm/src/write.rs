@@ -70,7 +70,8 @@ impl Writer {
     ) -> Self {
         let last = current.visible();
         let mut keyspaces = context.options.keyspaces.values();
-        let has_ttl = keyspaces.any(|known| known.ttl.is_some());
+        let has_ttl = keyspaces.any(|known| known.ttl.is_some())
+            || !tree.manifest().live().ttls_ms.is_empty();
         Self {
             context,
             tree,
@@ -94,6 +95,15 @@ impl Writer {
             .fetch_or(options.ttl.is_some(), Ordering::AcqRel);
         self.current
             .change_rules(|rules| rules.set_options(id, options));
+    }
+
+    /// Stores or removes the TTL of a keyspace, and applies the change to later writes.
+    pub(crate) fn store_ttl(&self, id: u16, ttl_ms: Option<u64>) -> Result<(), Error> {
+        self.tree.manifest().store_ttl(id, ttl_ms)?;
+        self.has_ttl.fetch_or(ttl_ms.is_some(), Ordering::AcqRel);
+        self.current
+            .change_rules(|rules| rules.set_stored_ttl(id, ttl_ms));
+        Ok(())
     }
 
     /// Rejects further writes to a keyspace.

@@ -165,6 +165,10 @@ pub enum Error {
         at = FailedOpen(self)
     )]
     UnflushedLog,
+    /// The TTL to store is shorter than a millisecond, so every value would expire at once.
+    /// Nothing was changed.
+    #[error("a stored TTL must be at least 1 ms; pass `None` for values that never expire")]
+    TtlTooShort,
 }
 
 /// The kind of corruption: the integrity check that stored data failed.

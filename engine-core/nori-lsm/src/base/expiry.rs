@@ -42,8 +42,12 @@ impl EarliestExpiry {
 
 /// The time `ttl` after `now`.
 pub(crate) fn after(now: WallMs, ttl: Duration) -> WallMs {
-    let ttl = u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX);
-    WallMs(now.0.saturating_add(ttl))
+    WallMs(now.0.saturating_add(millis(ttl)))
+}
+
+/// `ttl` in whole milliseconds; saturates.
+pub(crate) fn millis(ttl: Duration) -> u64 {
+    u64::try_from(ttl.as_millis()).unwrap_or(u64::MAX)
 }
 
 /// The expiry time as it is stored in front of the value.

@@ -21,6 +21,10 @@ pub struct KeyspaceOptions {
     pub compaction_filter: Option<Arc<dyn CompactionFilter>>,
     /// The time to live of values that are written without an explicit expiry time. It does not
     /// affect existing values.
+    ///
+    /// This option is not stored, so pass it each time you open the store, or call
+    /// [`Keyspace::store_ttl`](crate::Keyspace::store_ttl). `Some` overrides a stored TTL, and
+    /// `None` leaves it in effect.
     pub ttl: Option<Duration>,
 }
 
@@ -37,6 +41,7 @@ pub(crate) struct Rules {
 struct Rule {
     state: State,
     options: Option<Arc<KeyspaceOptions>>,
+    stored_ttl_ms: Option<u64>,
 }
 
 /// Whether a keyspace is in use.
@@ -77,7 +82,24 @@ impl Rules {
     pub(crate) fn set_state(&mut self, keyspace: u16, state: State) {
         let rule = self.rule_mut(keyspace);
         rule.state = state;
-        rule.options.take_if(|_| state == State::Dropped);
+        if state == State::Dropped {
+            (rule.options, rule.stored_ttl_ms) = (None, None);
+        }
+    }
+
+    pub(crate) fn set_stored_ttl(&mut self, keyspace: u16, ttl_ms: Option<u64>) {
+        self.rule_mut(keyspace).stored_ttl_ms = ttl_ms;
+    }
+
+    pub(crate) fn stored_ttl(&self, keyspace: u16) -> Option<Duration> {
+        let ttl_ms = self.rule(keyspace)?.stored_ttl_ms;
+        ttl_ms.map(Duration::from_millis)
+    }
+
+    /// The TTL of values that are written without an expiry time.
+    pub(crate) fn ttl(&self, keyspace: u16) -> Option<Duration> {
+        let option = self.of(keyspace).and_then(|options| options.ttl);
+        option.or_else(|| self.stored_ttl(keyspace))
     }
 
     pub(crate) fn of(&self, keyspace: u16) -> Option<&KeyspaceOptions> {

@@ -29,6 +29,7 @@ pub(super) fn manifest(bytes: &[u8]) {
             number,
             uid: tape.below(3),
             align,
+            has_ttls: false,
         };
         let stated = match tape.byte() % 8 {
             0 => 1 << (tape.byte() % 32),

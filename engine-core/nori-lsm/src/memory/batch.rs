@@ -290,8 +290,7 @@ impl Batch {
             let from = reader.at();
             let record = record(&mut reader).expect("it was written here");
             let key = &self.encoded[record.key];
-            let ttl = rules.of(keys::id_of(key)).and_then(|rules| rules.ttl);
-            match ttl {
+            match rules.ttl(keys::id_of(key)) {
                 Some(ttl) if record.kind == WriteKind::Version(ValueKind::Put) => {
                     let time = expiry::time(expiry::after(now, ttl));
                     let value = [&time, &self.encoded[record.value]];

@@ -9,10 +9,12 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::{Arc, Weak};
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use nori_sstable::SeqNo;
 use norikv_types::WallMs;
 
+use crate::base::expiry;
 use crate::base::keys::{self, DEFAULT, ID_MAX, NAME_BYTES_MAX};
 use crate::base::rules::{KeyspaceOptions, State};
 use crate::memory::batch::{Batch, Lease};
@@ -22,7 +24,7 @@ use crate::store::Engine;
 use crate::tree::version_edit::VersionEdit;
 use crate::{DEFAULT_KEYSPACE, Error};
 
-/// The numbers of keyspaces. Its lock is held while a keyspace is made or dropped.
+/// The numbers of keyspaces. Its lock is held while a keyspace is made, changed or dropped.
 #[derive(Debug, Default)]
 pub(crate) struct KeyspaceNumbers {
     /// No number up to this one is free.
@@ -99,6 +101,20 @@ impl Engine {
         self.current
             .change_rules(|rules| rules.set_state(id, state));
         dropped.map(|()| true)
+    }
+
+    /// See [`Lsm::store_ttl`](crate::Lsm::store_ttl).
+    pub(super) fn store_ttl(&self, id: u16, ttl: Option<Duration>) -> Result<(), Error> {
+        let ttl_ms = ttl.map(expiry::millis);
+        if ttl_ms == Some(0) {
+            return Err(Error::TtlTooShort);
+        }
+        let _numbers = self.keyspace_numbers.lock();
+        self.context.check_writable()?;
+        if self.current.view().rules.state(id) != State::Open {
+            return Err(Error::KeyspaceDropped { keyspace: id });
+        }
+        self.writer.store_ttl(id, ttl_ms)
     }
 
     /// Deletes the content of those `ids` that no keyspace has. Returns whether there are any.

@@ -59,7 +59,7 @@ impl KeyspaceRef<'_> {
 
 impl Engine {
     pub(super) fn ttl_of(&self, keyspace: u16) -> Option<Duration> {
-        self.current.view().rules.of(keyspace)?.ttl
+        self.current.view().rules.ttl(keyspace)
     }
 
     /// What a table stores for a put of `value` that expires after `ttl`.

@@ -191,6 +191,33 @@ macro_rules! keyspace_methods {
             self.space().cursor(snapshot)
         }
 
+        /// Durably stores the time to live of this keyspace, or removes it if `ttl` is `None`.
+        ///
+        /// The TTL applies to values that are written from now on without an explicit expiry time,
+        /// also after the store is reopened. A TTL in the [options](crate::KeyspaceOptions::ttl)
+        /// takes precedence. Checkpoints and backups include the stored TTL. Release 0.1.2 and
+        /// earlier ones ignore it, and remove it if they open the store for writing.
+        ///
+        /// `ttl` is rounded down to milliseconds. A change rewrites the manifest. Storing the same
+        /// TTL again writes nothing, so you can call this at every start.
+        ///
+        /// # Errors
+        /// [`Error::TtlTooShort`], [`Error::KeyspaceDropped`], [`Error::ReadOnly`], or any error
+        /// from writing the manifest. The previous TTL stays in effect. After an I/O error other
+        /// than a full disk, the reopened store may have either TTL.
+        pub fn store_ttl(&self, ttl: Option<Duration>) -> Result<(), Error> {
+            let space = self.space();
+            space.lsm.engine.store_ttl(space.id, ttl)
+        }
+
+        /// Returns the TTL that [`store_ttl`](Self::store_ttl) stored, even if an option overrides
+        /// it.
+        #[must_use]
+        pub fn stored_ttl(&self) -> Option<Duration> {
+            let space = self.space();
+            space.lsm.engine.current.view().rules.stored_ttl(space.id)
+        }
+
         /// Compacts the keys from `from` (inclusive) to `to` (exclusive) into the last level. If
         /// `to` is `None`, the range extends to the end of the keyspace.
         ///

@@ -106,7 +106,10 @@ pub(crate) fn open(
     let (log_from, log_reached) = (live.log_from, live.log_reached);
     let orphans: Vec<ObjectId> = stored.into_iter().filter(|id| !live.names(*id)).collect();
 
-    let rules = Rules::new(&live.numbers, &live.dropped_keyspaces, &options.keyspaces);
+    let mut rules = Rules::new(&live.numbers, &live.dropped_keyspaces, &options.keyspaces);
+    for (id, ttl_ms) in &live.ttls_ms {
+        rules.set_stored_ttl(*id, Some(*ttl_ms));
+    }
     let seed = entropy.draw();
     let mut replay = Replay::new(flushed, options, seed);
     let replayed = &mut |record: Replayed<'_>| replay.record(&record);

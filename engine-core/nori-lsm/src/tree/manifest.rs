@@ -14,6 +14,7 @@
 mod inspect;
 pub(crate) mod record;
 mod recovery;
+mod ttls;
 
 use alloc::collections::BTreeSet;
 use alloc::sync::Arc;
@@ -157,6 +158,7 @@ impl Manifest {
             number,
             uid: entropy.draw(),
             align: if geometry.psow { 1 } else { geometry.unit },
+            has_ttls: !live.ttls_ms.is_empty(),
         };
         let base_at = align_up(HEAD_BYTES, head.align);
         let mut bytes = head.encode().to_vec();
@@ -182,7 +184,11 @@ impl Manifest {
             failed: false,
             is_inherited: false,
         };
-        manifest.seal()?;
+        if head.has_ttls {
+            manifest.append_synced(Kind::Seal, &ttls::encode(&manifest.live))?;
+        } else {
+            manifest.seal()?;
+        }
         Ok(manifest)
     }
 
@@ -253,6 +259,26 @@ impl Manifest {
         }
         let mut live = self.live.clone();
         live.dropped_keyspaces.retain(|id| !ids.contains(id));
+        self.rollover(live)
+    }
+
+    /// Stores or removes the TTL of keyspace `id`, by a rollover.
+    ///
+    /// # Errors
+    /// As [`commit`](Self::commit).
+    pub(crate) fn store_ttl(&mut self, id: u16, ttl_ms: Option<u64>) -> Result<(), Error> {
+        if self.failed {
+            return Err(Error::Failed);
+        }
+        // An inherited manifest may not be durable, even if it already has this TTL.
+        if self.live.ttls_ms.get(&id).copied() == ttl_ms && !self.is_inherited {
+            return Ok(());
+        }
+        let mut live = self.live.clone();
+        match ttl_ms {
+            Some(ttl_ms) => live.ttls_ms.insert(id, ttl_ms),
+            None => live.ttls_ms.remove(&id),
+        };
         self.rollover(live)
     }
 

@@ -38,6 +38,7 @@ mod semantics;
 mod skips;
 mod snapshots;
 mod space;
+mod stored_ttl;
 mod support;
 mod threads;
 mod trailer;

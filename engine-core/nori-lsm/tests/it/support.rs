@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use nori_env::{BlockStore, Geometry, MemStore, Owner};
-use nori_lsm::{Error, Iter, JobState, Log, Lsm, Options, Snapshot};
+use nori_lsm::{Error, Expiry, Iter, JobState, Log, Lsm, Options, Snapshot};
 use norikv_testkit::{DiskOptions, SimDisk, SimEntropy, VirtualClock};
 use norikv_types::WallMs;
 
@@ -42,6 +42,14 @@ pub(crate) fn separated(options: Options) -> Options {
     Options {
         value_separation: Some(4),
         ..options
+    }
+}
+
+/// Small limits, and an expiry clock that the test advances.
+pub(crate) fn stamped(log: Log) -> Options {
+    Options {
+        expiry: Expiry::Stamp,
+        ..small(log)
     }
 }
 

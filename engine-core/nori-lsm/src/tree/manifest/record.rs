@@ -17,6 +17,8 @@ pub(crate) struct Head {
     pub(crate) uid: u64,
     /// Records begin at multiples of this many bytes.
     pub(crate) align: u32,
+    /// The first seal lists the [stored TTLs](super::ttls). Older releases ignore this flag.
+    pub(crate) has_ttls: bool,
 }
 
 /// What a record is for.
@@ -67,6 +69,7 @@ impl Head {
         bytes[8..12].copy_from_slice(&FORMAT_VERSION.to_le_bytes());
         bytes[12..16].copy_from_slice(&self.align.to_le_bytes());
         bytes[16..24].copy_from_slice(&self.uid.to_le_bytes());
+        bytes[24] = u8::from(self.has_ttls);
         let checksum = self.checksum(&bytes);
         bytes[28..].copy_from_slice(&checksum.to_le_bytes());
         bytes
@@ -78,6 +81,7 @@ impl Head {
             number,
             uid: u64_at(bytes, 16),
             align: u32_at(bytes, 12),
+            has_ttls: bytes[24] & 1 != 0,
         };
         if bytes[..8] != *HEAD_MAGIC || u32_at(bytes, 28) != head.checksum(bytes) {
             return Err(HeadError::Damaged);

@@ -14,7 +14,7 @@ use nori_env::{BlockObject, BlockStore, IoErrorKind, ObjectId, ObjectKind};
 use nori_wal::Lsn;
 
 use super::record::{self, HEAD_BYTES, Head, HeadError, Kind, Successor, align_up};
-use super::{Predecessor, manifests};
+use super::{Predecessor, manifests, ttls};
 use crate::tree::levels;
 use crate::tree::version_edit::{LiveSet, VersionEdit};
 use crate::{Damage, Error};
@@ -203,6 +203,7 @@ fn read(store: &dyn BlockStore, number: u64) -> Result<Contents, Unreadable> {
     };
     let base_at = align_up(HEAD_BYTES, head.align);
     let mut at = base_at;
+    let mut awaits_ttls = head.has_ttls;
     while at < bytes.len() as u64 {
         let Some(record) = record::decode(&head, &bytes, at) else {
             contents.read_past_damage(&bytes, at)?;
@@ -221,6 +222,10 @@ fn read(store: &dyn BlockStore, number: u64) -> Result<Contents, Unreadable> {
                     .map_err(|what| Unreadable::Failed(corrupt(id, at, what)))?;
                 contents.edits += u32::from(record.kind == Kind::Edit);
             }
+            Kind::Seal if awaits_ttls => {
+                ttls::decode(record.payload, &mut contents.live).ok_or_else(malformed)?;
+                awaits_ttls = false;
+            }
             Kind::Seal => {
                 if let Some(reached) = record.payload.first_chunk() {
                     contents.live.log_reached = Lsn(u64::from_le_bytes(*reached));
@@ -238,6 +243,10 @@ fn read(store: &dyn BlockStore, number: u64) -> Result<Contents, Unreadable> {
     }
     if contents.end == 0 {
         return Err(unreadable(corrupt(id, base_at, Damage::Record)));
+    }
+    // A successor has its own list.
+    if awaits_ttls && contents.successor.is_none() {
+        return Err(Unreadable::Failed(corrupt(id, at, Damage::Record)));
     }
     Ok(contents)
 }
@@ -301,6 +310,7 @@ fn incomplete_bytes_max(store: &dyn BlockStore) -> u64 {
         number: 1,
         uid: 0,
         align,
+        has_ttls: false,
     };
     let base_at = align_up(HEAD_BYTES, align);
     let payload = LiveSet::default().as_edit().encode();

@@ -4,6 +4,7 @@ const HEAD: Head = Head {
     number: 7,
     uid: 0x0102_0304_0506_0708,
     align: 1,
+    has_ttls: false,
 };
 
 #[test]
