@@ -61,6 +61,7 @@ pub struct Cursor {
     /// The current key as a tree key, or the last key that the cursor passed.
     key: Vec<u8>,
     version: SeqNo,
+    expires_at: Option<WallMs>,
     value: Value,
     values: ValueReaders,
     /// Consecutive steps over entries that a range tombstone covers.
@@ -108,6 +109,7 @@ impl Cursor {
             direction: Direction::Forward,
             key: Vec::new(),
             version: SeqNo(0),
+            expires_at: None,
             value: Value::None,
             values: ValueReaders::new(IterOptions::default()),
             covered_steps: 0,
@@ -349,14 +351,23 @@ impl Cursor {
         Ok(())
     }
 
-    /// The seqno of the write that set the value, or of the last operand merged onto it.
+    /// Returns the sequence number of the write that set the value, or of the last operand merged
+    /// onto it.
     ///
     /// # Panics
-    /// When the cursor is invalid.
+    /// Panics if the cursor is invalid.
     #[must_use]
     pub fn version(&self) -> SeqNo {
         assert!(self.is_valid(), "the cursor is not positioned on an entry");
         self.version
+    }
+
+    /// Returns the time at which the current key expires, as
+    /// [`Lsm::get_with_expiry`](crate::Lsm::get_with_expiry) does. Returns `None` if the key does
+    /// not expire, or if the cursor is invalid.
+    #[must_use]
+    pub fn expires_at(&self) -> Option<WallMs> {
+        self.expires_at.filter(|_| self.is_valid())
     }
 
     /// The current key as a tree key.
@@ -424,6 +435,7 @@ impl Cursor {
         find: impl FnOnce(&mut Self) -> Result<Option<Value>, Error>,
     ) -> Result<bool, Error> {
         self.value = Value::None;
+        self.expires_at = None;
         self.crossing = None;
         if let Some(value) = find(self)? {
             self.value = value;

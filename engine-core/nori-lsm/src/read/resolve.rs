@@ -9,8 +9,10 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use nori_sstable::{SeqNo, ValueKind};
+use norikv_types::WallMs;
 
 use crate::Error;
+use crate::base::expiry;
 use crate::base::keys;
 use crate::base::rules::Rules;
 use crate::tree::value_file::{Stored, ValueFileHandle, time_bytes};
@@ -22,6 +24,15 @@ pub struct Versioned {
     pub version: SeqNo,
     /// The value.
     pub value: Bytes,
+}
+
+/// What a read finds for a key that exists.
+#[derive(Debug)]
+pub(crate) struct Resolved {
+    pub(crate) version: SeqNo,
+    pub(crate) value: Stored,
+    /// `None` also for a key with operands, which outlive the value under them.
+    pub(crate) expires_at: Option<WallMs>,
 }
 
 /// The versions of one key so far.
@@ -38,7 +49,7 @@ pub(crate) struct Resolve {
 /// The value of the versions under the operands.
 pub(crate) enum Base {
     Nothing,
-    Value(SeqNo, Stored),
+    Value(Resolved),
 }
 
 /// One version of a key as its source has it.
@@ -85,7 +96,7 @@ impl Resolve {
             ValueKind::Put
             | ValueKind::Expiring
             | ValueKind::Pointer
-            | ValueKind::ExpiringPointer => Some(Base::Value(seqno, raw.stored())),
+            | ValueKind::ExpiringPointer => Some(Base::Value(raw.resolved())),
         }
     }
 
@@ -99,30 +110,49 @@ impl Resolve {
         rules: &Rules,
         key: &[u8],
         base: Base,
-    ) -> Result<Option<(SeqNo, Stored)>, Error> {
+    ) -> Result<Option<Resolved>, Error> {
         let onto = match (base, self.operands.is_empty()) {
             (Base::Nothing, true) => return Ok(None),
-            (Base::Value(version, value), true) => return Ok(Some((version, value))),
+            (Base::Value(found), true) => return Ok(Some(found)),
             (Base::Nothing, false) => None,
-            (Base::Value(_, value), false) => Some(value.read()?),
+            (Base::Value(found), false) => Some(found.value.read()?),
         };
         let (id, user) = (keys::id_of(key), keys::user_key(key));
         let operands = self.operands.iter().map(|operand| &operand[..]);
         let value = rules.fold(id, user, onto.as_deref(), operands)?;
-        Ok(Some((self.newest, Stored::Inline(value.into()))))
+        Ok(Some(Resolved {
+            version: self.newest,
+            value: Stored::Inline(value.into()),
+            expires_at: None,
+        }))
+    }
+}
+
+impl Resolved {
+    /// Reads the value, and returns it with its expiry time.
+    pub(crate) fn read_with_expiry(self) -> Result<(Bytes, Option<WallMs>), Error> {
+        Ok((self.value.read()?, self.expires_at))
     }
 }
 
 impl RawVersion {
-    /// The value without its expiry time.
-    fn stored(self) -> Stored {
-        let value = match time_bytes(self.kind) {
-            0 => self.value,
-            time => self.value.slice(time.min(self.value.len())..),
+    /// Separates the value from its expiry time.
+    fn resolved(self) -> Resolved {
+        let (expires_at, value) = match time_bytes(self.kind) {
+            0 => (None, self.value),
+            time => (
+                Some(expiry::expires_at(&self.value)),
+                self.value.slice(time.min(self.value.len())..),
+            ),
         };
-        match self.values {
+        let value = match self.values {
             None => Stored::Inline(value),
             Some(values) => Stored::InFile(values, value),
+        };
+        Resolved {
+            version: self.seqno,
+            value,
+            expires_at,
         }
     }
 }

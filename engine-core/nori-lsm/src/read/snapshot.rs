@@ -8,6 +8,7 @@ use norikv_types::WallMs;
 use crate::base::keys;
 use crate::base::store_id::StoreId;
 use crate::read::pins::Pin;
+use crate::read::resolve::Resolved;
 use crate::read::view::View;
 use crate::{Error, Versioned};
 
@@ -50,10 +51,13 @@ impl Snapshot {
 
     /// The version of `key`, a key of the tree, if the key exists.
     pub(crate) fn version(&self, key: &[u8]) -> Result<Option<SeqNo>, Error> {
-        let found = self
-            .view_of(key)
-            .find(key, self.seqno, self.own, || self.now)?;
-        Ok(found.map(|(version, _)| version))
+        Ok(self.find(key)?.map(|found| found.version))
+    }
+
+    /// Looks up `key`, a key of the tree, without reading a value that is in a file.
+    pub(crate) fn find(&self, key: &[u8]) -> Result<Option<Resolved>, Error> {
+        self.view_of(key)
+            .find(key, self.seqno, self.own, || self.now)
     }
 
     /// Returns the sequence number of the last write that is visible in the snapshot.

@@ -18,11 +18,11 @@ use crate::base::rules::Rules;
 use crate::memory::memtable::Memtable;
 #[cfg(feature = "mutants")]
 use crate::read::mutants;
-use crate::read::resolve::{Base, RawVersion, Resolve, Versioned};
+use crate::read::resolve::{Base, RawVersion, Resolve, Resolved, Versioned};
 use crate::read::source::{PrefixBounds, Source};
 use crate::tree::levels::{Levels, Run};
 use crate::tree::table_file::TableFile;
-use crate::tree::value_file::{Stored, ValueFileHandle};
+use crate::tree::value_file::ValueFileHandle;
 
 /// The memtables and tables at one point in time.
 #[derive(Debug, Clone)]
@@ -74,7 +74,7 @@ impl View {
         at: SeqNo,
         now: impl Fn() -> WallMs,
     ) -> Result<Option<Versioned>, Error> {
-        let Some((version, value)) = self.find(key, at, SeqNo::MAX, now)? else {
+        let Some(Resolved { version, value, .. }) = self.find(key, at, SeqNo::MAX, now)? else {
             return Ok(None);
         };
         let value = value.read()?;
@@ -89,7 +89,7 @@ impl View {
         at: SeqNo,
         own: SeqNo,
         now: impl Fn() -> WallMs,
-    ) -> Result<Option<(SeqNo, Stored)>, Error> {
+    ) -> Result<Option<Resolved>, Error> {
         #[cfg(feature = "mutants")]
         let at = mutants::later_seqno().unwrap_or(at);
         let mut resolve = Resolve::default();

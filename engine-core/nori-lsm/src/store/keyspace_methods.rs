@@ -118,7 +118,7 @@ macro_rules! keyspace_methods {
         /// # Errors
         /// Same as [`get`](Self::get).
         pub fn contains_key(&self, key: &[u8]) -> Result<bool, Error> {
-            self.space().contains_key(key)
+            Ok(self.space().find(key)?.is_some())
         }
 
         /// Returns the values of `keys`, in the same order. All values are read from one snapshot.
@@ -140,6 +140,21 @@ macro_rules! keyspace_methods {
         /// Same as [`get`](Self::get).
         pub fn get_versioned(&self, key: &[u8]) -> Result<Option<Versioned>, Error> {
             self.space().get_versioned(key)
+        }
+
+        /// Returns the current value of `key` together with its expiry time, which is `None` if the
+        /// key does not expire. For scans and snapshots, use [`Cursor::expires_at`].
+        ///
+        /// A key with merge operands has no expiry time, because they outlive the value under them.
+        ///
+        /// # Errors
+        /// Same as [`get`](Self::get).
+        pub fn get_with_expiry(
+            &self,
+            key: &[u8],
+        ) -> Result<Option<(Bytes, Option<WallMs>)>, Error> {
+            let found = self.space().find(key)?;
+            found.map(|found| found.read_with_expiry()).transpose()
         }
 
         /// Returns the value of `key` in `snapshot`.

@@ -14,6 +14,7 @@ use crate::base::keys;
 use crate::memory::batch::{Batch, Lease};
 use crate::read::cursor::Cursor;
 use crate::read::iter::Iter;
+use crate::read::resolve::Resolved;
 use crate::read::snapshot::Snapshot;
 use crate::store::lsm::Lsm;
 use crate::store::write_batch::WriteBatch;
@@ -69,11 +70,12 @@ impl<'a> KeyspaceRef<'a> {
         self.lsm.write(WriteBatch(batch))
     }
 
-    pub(crate) fn contains_key(self, key: &[u8]) -> Result<bool, Error> {
+    /// Looks up `key` without reading a value that is in a file.
+    pub(crate) fn find(self, key: &[u8]) -> Result<Option<Resolved>, Error> {
         let engine = &self.lsm.engine;
         let (view, at) = (engine.current.view(), engine.current.visible());
         let find = |key: &[u8]| view.find(key, at, SeqNo(0), || engine.current.now());
-        Ok(keys::with_tree_key(self.id, key, find)?.is_some())
+        keys::with_tree_key(self.id, key, find)
     }
 
     pub(crate) fn get(self, key: &[u8]) -> Result<Option<Bytes>, Error> {
@@ -106,7 +108,7 @@ impl<'a> KeyspaceRef<'a> {
         let earliest_expiry = Arc::new(EarliestExpiry::new());
         let view = snapshot.pin.view().noting_expiry(&earliest_expiry);
         let found = view.find(&tree_key, snapshot.seqno, snapshot.own, || snapshot.now)?;
-        if found.map(|(version, _)| version) != expected {
+        if found.map(|found| found.version) != expected {
             return Err(Error::Conflict);
         }
         let mut batch = Batch::with_capacity(key.len() + value.map_or(0, <[u8]>::len));

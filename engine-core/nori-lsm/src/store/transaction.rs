@@ -24,6 +24,7 @@ use crate::read::cursor::Cursor;
 use crate::read::entries::Entries;
 use crate::read::iter::Iter;
 use crate::read::pins::Pin;
+use crate::read::resolve::Resolved;
 use crate::read::snapshot::Snapshot;
 use crate::read::view::{OWN_SEQNO_MIN, View};
 use crate::store::keyspace::Keyspace;
@@ -91,7 +92,7 @@ impl Transaction {
     /// # Errors
     /// Same as [`Lsm::get`].
     pub fn get(&mut self, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        self.read(DEFAULT, key)
+        Ok(self.get_with_expiry(key)?.map(|(value, _)| value))
     }
 
     /// Like [`get`](Self::get), but in `keyspace`.
@@ -100,6 +101,35 @@ impl Transaction {
     /// The errors of [`get`](Self::get), and [`Error::WrongStore`] if the keyspace belongs to
     /// another store.
     pub fn get_in(&mut self, keyspace: &Keyspace, key: &[u8]) -> Result<Option<Bytes>, Error> {
+        Ok(self
+            .get_with_expiry_in(keyspace, key)?
+            .map(|(value, _)| value))
+    }
+
+    /// Like [`get`](Self::get), but also returns the key's expiry time, as [`Lsm::get_with_expiry`]
+    /// does.
+    ///
+    /// A TTL starts at the commit, so the time is provisional for the transaction's own writes. A
+    /// keyspace's TTL is not included, and an explicit TTL counts from the transaction's start.
+    ///
+    /// # Errors
+    /// Same as [`Lsm::get`].
+    pub fn get_with_expiry(
+        &mut self,
+        key: &[u8],
+    ) -> Result<Option<(Bytes, Option<WallMs>)>, Error> {
+        self.read(DEFAULT, key)
+    }
+
+    /// Like [`get_with_expiry`](Self::get_with_expiry), but in `keyspace`.
+    ///
+    /// # Errors
+    /// Same as [`get_in`](Self::get_in).
+    pub fn get_with_expiry_in(
+        &mut self,
+        keyspace: &Keyspace,
+        key: &[u8],
+    ) -> Result<Option<(Bytes, Option<WallMs>)>, Error> {
         self.lsm.id().check(keyspace.store())?;
         self.read(keyspace.id(), key)
     }
@@ -255,12 +285,17 @@ impl Transaction {
         self
     }
 
-    fn read(&mut self, keyspace: u16, key: &[u8]) -> Result<Option<Bytes>, Error> {
+    fn read(
+        &mut self,
+        keyspace: u16,
+        key: &[u8],
+    ) -> Result<Option<(Bytes, Option<WallMs>)>, Error> {
         let key = keys::tree_key(keyspace, key);
         if !self.has_set(&key) {
             self.reads.add_key(key.clone());
         }
-        Ok(self.now().get(&key)?.map(|found| found.value))
+        let found = self.now().find(&key)?;
+        found.map(Resolved::read_with_expiry).transpose()
     }
 
     /// Whether the value of `key` depends on the transaction's own writes alone.

@@ -12,6 +12,7 @@ mod crash;
 mod damage;
 mod durability;
 mod exhaustive;
+mod expiry;
 mod extents;
 mod failure;
 mod faults;

@@ -4,9 +4,30 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use nori_env::{BlockStore, Geometry, MemStore, Owner};
-use nori_lsm::{Error, Expiry, Iter, JobState, Log, Lsm, Options, Snapshot};
+use nori_lsm::{
+    Error, Expiry, Iter, JobState, KeyspaceOptions, Log, Lsm, MergeOperator, MergeRefused, Options,
+    Snapshot,
+};
 use norikv_testkit::{DiskOptions, SimDisk, SimEntropy, VirtualClock};
 use norikv_types::WallMs;
+
+/// Concatenates operands.
+#[derive(Debug)]
+struct Append;
+
+impl MergeOperator for Append {
+    fn merge(&self, _: &[u8], older: Option<&[u8]>, newer: &[u8]) -> Result<Vec<u8>, MergeRefused> {
+        Ok([older.unwrap_or_default(), newer].concat())
+    }
+}
+
+/// The options of a keyspace whose operands are concatenated.
+pub(crate) fn appending() -> KeyspaceOptions {
+    KeyspaceOptions {
+        merge_operator: Some(Arc::new(Append)),
+        ..KeyspaceOptions::default()
+    }
+}
 
 /// Small limits, so that little data exercises every part.
 pub(crate) fn small(log: Log) -> Options {

@@ -18,7 +18,7 @@ use crate::read::cover::Cover;
 use crate::read::gaps::{Crossing, GAP_ENTRIES_MIN};
 #[cfg(feature = "mutants")]
 use crate::read::mutants;
-use crate::read::resolve::{Base, RawVersion, Resolve};
+use crate::read::resolve::{Base, RawVersion, Resolve, Resolved};
 use crate::read::source::Source;
 use crate::read::view::OWN_SEQNO_MIN;
 use crate::tree::value_file::Stored;
@@ -89,6 +89,7 @@ impl Cursor {
                 ValueKind::Expiring | ValueKind::ExpiringPointer
                     if !self.view.is_expired(seqno, source.value_ref(), self.now) =>
                 {
+                    self.expires_at = Some(expiry::expires_at(source.value_ref()));
                     return Ok(Some(match kind {
                         ValueKind::Expiring => Value::Current(expiry::TIME_BYTES),
                         _ => Value::Separated(expiry::TIME_BYTES),
@@ -157,7 +158,7 @@ impl Cursor {
         }
         let base = base.unwrap_or(Base::Nothing);
         let read = resolve.finish(&self.view.rules, &self.key, base)?;
-        Ok(read.map(|(_, value)| value))
+        Ok(read.map(|found| found.value))
     }
 
     /// Goes backward to the next key that exists.
@@ -186,9 +187,9 @@ impl Cursor {
             } else {
                 self.search_backward()?
             };
-            if let Some((version, value)) = read {
-                self.version = version;
-                return Ok(Some(Value::Owned(value)));
+            if let Some(found) = read {
+                (self.version, self.expires_at) = (found.version, found.expires_at);
+                return Ok(Some(Value::Owned(found.value)));
             }
         }
         Ok(None)
@@ -222,7 +223,7 @@ impl Cursor {
 
     /// Reads `key` by a look-up, which begins with its newest version, and moves the merge before
     /// it.
-    fn search_backward(&mut self) -> Result<Option<(SeqNo, Stored)>, Error> {
+    fn search_backward(&mut self) -> Result<Option<Resolved>, Error> {
         let merge = self.merge.as_mut().expect("the cursor was positioned");
         while merge
             .current()
@@ -234,7 +235,7 @@ impl Cursor {
     }
 
     /// Reads `key`, whose visible versions were gathered.
-    fn fold_backward(&mut self) -> Result<Option<(SeqNo, Stored)>, Error> {
+    fn fold_backward(&mut self) -> Result<Option<Resolved>, Error> {
         let mut resolve = Resolve::default();
         let mut base = Base::Nothing;
         while let Some(raw) = self.versions.pop() {
