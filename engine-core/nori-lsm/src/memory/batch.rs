@@ -1,11 +1,12 @@
 //! Writes that happen together.
 //!
 //! **Invariant: the bytes of a batch are the payload of its log record.** They are laid out once,
-//! when the batch is filled. docs/formats/batch.md has the layout.
+//! when the batch is filled. Only expiry times are set later. docs/formats/batch.md has the layout.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::{Bound, Range};
+use core::time::Duration;
 
 use nori_sstable::{SeqNo, VALUE_BYTES_MAX, ValueKind};
 use norikv_types::WallMs;
@@ -31,6 +32,9 @@ pub(crate) struct Batch {
     store: Option<StoreId>,
     /// The first limit that was crossed while filling; `write` reports it.
     refused: Option<Error>,
+    /// The offsets in `encoded` of expiry times that are not set yet, each with its TTL. A batch
+    /// has no clock, so the store sets them when it writes the batch.
+    ttls: Vec<(usize, Duration)>,
 }
 
 /// The number of a keyspace, held by each handle, batch and ingestion that may write to it.
@@ -84,6 +88,7 @@ impl Batch {
             keyspaces: Vec::new(),
             store: None,
             refused: None,
+            ttls: Vec::new(),
         }
     }
 
@@ -149,6 +154,30 @@ impl Batch {
         self.refuse_if_too_long()
     }
 
+    /// Adds a value that expires `ttl` after [`start_ttls`](Self::start_ttls).
+    pub(crate) fn add_with_ttl(&mut self, keyspace: u16, key: &[u8], value: &[u8], ttl: Duration) {
+        let unset = [0; expiry::TIME_BYTES];
+        self.add_version(keyspace, ValueKind::Expiring, key, &[&unset, value]);
+        if self.refused.is_none() {
+            let offset = self.encoded.len() - value.len() - unset.len();
+            self.ttls.push((offset, ttl));
+        }
+    }
+
+    /// Sets the expiry times of the values that were added with a TTL. Calls `now` only if there
+    /// are any.
+    #[inline]
+    pub(crate) fn start_ttls(&mut self, now: impl FnOnce() -> WallMs) {
+        if self.ttls.is_empty() {
+            return;
+        }
+        let now = now();
+        for (offset, ttl) in self.ttls.drain(..) {
+            let time = expiry::time(expiry::after(now, ttl));
+            self.encoded[offset..][..time.len()].copy_from_slice(&time);
+        }
+    }
+
     /// Adds a range tombstone. An excluded start or an included end takes one byte more.
     pub(crate) fn add_range_tombstone(
         &mut self,
@@ -181,6 +210,10 @@ impl Batch {
 
     /// Appends the writes of `other`, without their leases.
     pub(crate) fn append(&mut self, other: &Self) {
+        let shift = self.encoded.len() - HEAD_BYTES;
+        let ttls = other.ttls.iter();
+        self.ttls
+            .extend(ttls.map(|(offset, ttl)| (offset + shift, *ttl)));
         self.encoded.extend_from_slice(&other.encoded[HEAD_BYTES..]);
         self.count += other.count;
         for (keyspace, _) in &other.keyspaces {
@@ -281,6 +314,7 @@ impl Batch {
         if self.refused.is_some() {
             return self;
         }
+        assert!(self.ttls.is_empty(), "the copy has other offsets");
         let mut stamped = Self::with_capacity(self.encoded.len());
         stamped.keyspaces.clone_from(&self.keyspaces);
         let mut reader = Reader::new(&self.encoded);
@@ -310,6 +344,7 @@ impl Batch {
 
     /// Returns the encoded batch, with the writes numbered from `first`.
     pub(crate) fn seal(mut self, first: SeqNo) -> Vec<u8> {
+        assert!(self.ttls.is_empty(), "every expiry time is set");
         self.encoded[0] = BATCH_VERSION;
         self.encoded[1..9].copy_from_slice(&first.0.to_le_bytes());
         self.encoded[9..HEAD_BYTES].copy_from_slice(&self.count.to_le_bytes());

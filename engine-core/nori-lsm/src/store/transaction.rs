@@ -8,6 +8,7 @@
 use alloc::sync::Arc;
 use core::fmt;
 use core::ops::{Bound, RangeBounds};
+use core::time::Duration;
 
 use bytes::Bytes;
 use nori_sstable::{SeqNo, ValueKind};
@@ -263,6 +264,18 @@ impl Transaction {
         self.add(one)
     }
 
+    fn add_with_ttl(
+        &mut self,
+        keyspace: u16,
+        key: &[u8],
+        value: &[u8],
+        ttl: Duration,
+    ) -> &mut Self {
+        let mut one = Batch::new();
+        one.add_with_ttl(keyspace, key, value, ttl);
+        self.add(one)
+    }
+
     fn add_range_tombstone(
         &mut self,
         keyspace: u16,
@@ -273,12 +286,14 @@ impl Transaction {
         self.add(one)
     }
 
-    fn add(&mut self, one: Batch) -> &mut Self {
+    fn add(&mut self, mut one: Batch) -> &mut Self {
         if self.refusal().is_some() {
             return self;
         }
         self.batch.append(&one);
         if !one.is_empty() {
+            // This time is only for the transaction's own reads. The commit sets the final one.
+            one.start_ttls(|| self.base.now);
             self.last = SeqNo(self.last.0 + 1);
             self.own.add(&one.seal(self.last), Lsn(0));
         }

@@ -1,6 +1,7 @@
 //! The batch that callers fill.
 
 use core::ops::Bound;
+use core::time::Duration;
 
 use nori_sstable::ValueKind;
 use norikv_types::WallMs;
@@ -82,6 +83,17 @@ impl WriteBatch {
         value: &[&[u8]],
     ) -> &mut Self {
         self.0.add_version(keyspace, kind, key, value);
+        self
+    }
+
+    fn add_with_ttl(
+        &mut self,
+        keyspace: u16,
+        key: &[u8],
+        value: &[u8],
+        ttl: Duration,
+    ) -> &mut Self {
+        self.0.add_with_ttl(keyspace, key, value, ttl);
         self
     }
 

@@ -2,10 +2,11 @@
 //!
 //! **Invariant: a batch and a transaction have the same writing methods, with the same meaning.**
 //! They are methods of both types instead of a trait, so that callers need not import one. Each
-//! type implements `add_version` and `add_range_tombstone`, which take the writes. `bind` rejects a
-//! keyspace of another store, and `hold` keeps the number of the keyspace that was just written.
+//! type implements `add_version`, `add_with_ttl` and `add_range_tombstone`, which take the writes.
+//! `bind` rejects a keyspace of another store, and `hold` keeps the number of the keyspace that was
+//! just written.
 
-/// The writing methods of a type that has `add_version`, `add_range_tombstone`, `bind` and `hold`.
+/// The writing methods of a type that has the three `add` methods, `bind` and `hold`.
 macro_rules! writing_methods {
     () => {
         /// Sets `key` to `value` in the default keyspace. If the key or the value exceeds its size
@@ -39,6 +40,25 @@ macro_rules! writing_methods {
             let parts = [&expiry::time(at), value];
             self.bind(keyspace)
                 .add_version(keyspace.id(), ValueKind::Expiring, key, &parts)
+                .hold(keyspace)
+        }
+
+        /// Sets `key` to a value that expires after `ttl`. The TTL starts when the batch is written
+        /// or the transaction commits. The maximum value size is 8 bytes less than for `put`.
+        pub fn put_with_ttl(&mut self, key: &[u8], value: &[u8], ttl: Duration) -> &mut Self {
+            self.add_with_ttl(keys::DEFAULT, key, value, ttl)
+        }
+
+        /// Like [`put_with_ttl`](Self::put_with_ttl), but in `keyspace`.
+        pub fn put_with_ttl_in(
+            &mut self,
+            keyspace: &Keyspace,
+            key: &[u8],
+            value: &[u8],
+            ttl: Duration,
+        ) -> &mut Self {
+            self.bind(keyspace)
+                .add_with_ttl(keyspace.id(), key, value, ttl)
                 .hold(keyspace)
         }
 

@@ -87,6 +87,7 @@ impl Writer {
     ) -> Result<SeqNo, Error> {
         self.context.check_writable()?;
         batch.bind(self.context.id);
+        batch.start_ttls(|| self.current.now());
         if self.has_ttl.load(Ordering::Acquire) {
             batch = batch.with_ttl(&self.current.view().rules, self.current.now());
         }

@@ -28,6 +28,7 @@ impl Writer {
             _ => return,
         };
         batch.bind(self.context.id);
+        batch.start_ttls(|| self.current.now());
         assert!(batch.refusal().is_none(), "a trailer must be a valid batch");
         if !batch.is_empty() {
             let (first, last) = staging.numbers(&batch);
