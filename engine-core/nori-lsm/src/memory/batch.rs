@@ -35,6 +35,8 @@ pub(crate) struct Batch {
     /// The offsets in `encoded` of expiry times that are not set yet, each with its TTL. A batch
     /// has no clock, so the store sets them when it writes the batch.
     ttls: Vec<(usize, Duration)>,
+    /// Its plain puts never expire, even in a keyspace with a TTL.
+    ignores_keyspace_ttls: bool,
 }
 
 /// The number of a keyspace, held by each handle, batch and ingestion that may write to it.
@@ -89,7 +91,14 @@ impl Batch {
             store: None,
             refused: None,
             ttls: Vec::new(),
+            ignores_keyspace_ttls: false,
         }
+    }
+
+    /// The same batch, which [`with_ttl`](Self::with_ttl) leaves as it is.
+    pub(crate) const fn ignoring_keyspace_ttls(mut self) -> Self {
+        self.ignores_keyspace_ttls = true;
+        self
     }
 
     /// Number of writes.
@@ -311,7 +320,7 @@ impl Batch {
 
     /// The same batch, with an expiry time for each value that is put into a keyspace with a ttl.
     pub(crate) fn with_ttl(self, rules: &Rules, now: WallMs) -> Self {
-        if self.refused.is_some() {
+        if self.refused.is_some() || self.ignores_keyspace_ttls {
             return self;
         }
         assert!(self.ttls.is_empty(), "the copy has other offsets");

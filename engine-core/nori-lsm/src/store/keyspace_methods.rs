@@ -86,6 +86,9 @@ macro_rules! keyspace_methods {
         /// `None` if the key must not exist. If several threads expect the same version, only one
         /// succeeds.
         ///
+        /// Like [`put`](Self::put), this replaces the key's expiry time. To keep it, use
+        /// [`compare_and_set_keeping_ttl`](Self::compare_and_set_keeping_ttl).
+        ///
         /// # Errors
         /// [`Error::Conflict`] if the key has a different version, or if another write to it is in
         /// progress. Nothing was written in that case. Other errors are the same as for
@@ -97,6 +100,23 @@ macro_rules! keyspace_methods {
             value: Option<&[u8]>,
         ) -> Result<SeqNo, Error> {
             self.space().compare_and_set(key, expected, value)
+        }
+
+        /// Like [`compare_and_set`](Self::compare_and_set) for an existing key, but the new value
+        /// keeps the key's [expiry time](Self::get_with_expiry). If the key has none, the new value
+        /// does not expire, even in a keyspace with a time to live.
+        ///
+        /// # Errors
+        /// Same as [`compare_and_set`](Self::compare_and_set). A key that has expired causes
+        /// [`Error::Conflict`].
+        pub fn compare_and_set_keeping_ttl(
+            &self,
+            key: &[u8],
+            expected: SeqNo,
+            value: &[u8],
+        ) -> Result<SeqNo, Error> {
+            self.space()
+                .compare_and_set_keeping_ttl(key, expected, value)
         }
 
         /// Returns the current value of `key`, or `None` if the key does not exist.

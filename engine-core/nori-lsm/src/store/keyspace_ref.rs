@@ -58,10 +58,15 @@ impl<'a> KeyspaceRef<'a> {
     }
 
     fn write(self, kind: ValueKind, key: &[u8], value: &[&[u8]]) -> Result<SeqNo, Error> {
+        self.lsm.write(WriteBatch(self.batch_of(kind, key, value)))
+    }
+
+    #[inline]
+    fn batch_of(self, kind: ValueKind, key: &[u8], value: &[&[u8]]) -> Batch {
         let bytes: usize = value.iter().map(|part| part.len()).sum();
         let mut batch = Batch::with_capacity(key.len() + bytes);
         batch.add_version(self.id, kind, key, value);
-        self.lsm.write(WriteBatch(batch))
+        batch
     }
 
     pub(crate) fn clear(self, range: &impl KeyBounds) -> Result<SeqNo, Error> {
@@ -103,19 +108,43 @@ impl<'a> KeyspaceRef<'a> {
         expected: Option<SeqNo>,
         value: Option<&[u8]>,
     ) -> Result<SeqNo, Error> {
+        self.write_if_version(key, expected, |_| match value {
+            Some(value) => self.batch_of(ValueKind::Put, key, &[value]),
+            None => self.batch_of(ValueKind::Tombstone, key, &[]),
+        })
+    }
+
+    pub(crate) fn compare_and_set_keeping_ttl(
+        self,
+        key: &[u8],
+        expected: SeqNo,
+        value: &[u8],
+    ) -> Result<SeqNo, Error> {
+        self.write_if_version(key, Some(expected), |expires_at| match expires_at {
+            Some(at) => self.batch_of(ValueKind::Expiring, key, &[&expiry::time(at), value]),
+            None => self
+                .batch_of(ValueKind::Put, key, &[value])
+                .ignoring_keyspace_ttls(),
+        })
+    }
+
+    /// Writes the batch that `batch` builds from the expiry time of `key`, if the key's version is
+    /// `expected`.
+    fn write_if_version(
+        self,
+        key: &[u8],
+        expected: Option<SeqNo>,
+        batch: impl FnOnce(Option<WallMs>) -> Batch,
+    ) -> Result<SeqNo, Error> {
         let tree_key = keys::tree_key(self.id, key);
         let snapshot = self.lsm.snapshot();
         let earliest_expiry = Arc::new(EarliestExpiry::new());
         let view = snapshot.pin.view().noting_expiry(&earliest_expiry);
         let found = view.find(&tree_key, snapshot.seqno, snapshot.own, || snapshot.now)?;
-        if found.map(|found| found.version) != expected {
+        if found.as_ref().map(|found| found.version) != expected {
             return Err(Error::Conflict);
         }
-        let mut batch = Batch::with_capacity(key.len() + value.map_or(0, <[u8]>::len));
-        match value {
-            Some(value) => batch.add_version(self.id, ValueKind::Put, key, &[value]),
-            None => batch.add_version(self.id, ValueKind::Tombstone, key, &[]),
-        };
+        let batch = batch(found.and_then(|found| found.expires_at));
         let mut reads = ReadSet::default();
         reads.add_key(tree_key);
         reads.expires_at = earliest_expiry.get();

@@ -135,3 +135,22 @@ fn oversized_value_with_a_ttl_rejects_the_batch() {
     assert!(matches!(lsm.write(batch), Err(Error::ValueTooLarge { .. })));
     assert_eq!(lsm.get(b"a"), Ok(None));
 }
+
+#[test]
+fn compare_and_set_can_keep_the_expiry_time_or_its_absence() {
+    let lsm = open(&mem(), separated(stamped(Log::Inside)), 1).unwrap();
+    let lease = lsm.put_expiring(b"lease", b"first", WallMs(50)).unwrap();
+    let plain = lsm.put(b"plain", b"first").unwrap();
+    lsm.flush().unwrap();
+    lsm.store_ttl(Some(ms(7))).unwrap();
+    for (key, version, at) in [(b"lease", lease, Some(WallMs(50))), (b"plain", plain, None)] {
+        let set = |value| lsm.compare_and_set_keeping_ttl(key, version, value);
+        assert!(set(b"second").unwrap() > version);
+        assert_eq!(set(b"third!"), Err(Error::Conflict));
+        assert_eq!(lsm.get_with_expiry(key), Ok(Some(("second".into(), at))));
+    }
+    let lease = lsm.get_versioned(b"lease").unwrap().unwrap().version;
+    lsm.advance_expiry(WallMs(50));
+    let late = lsm.compare_and_set_keeping_ttl(b"lease", lease, b"late");
+    assert_eq!(late, Err(Error::Conflict));
+}
