@@ -252,6 +252,7 @@ pub use norikv_types::{Mono, WallMs};
 pub use read::cursor::Cursor;
 pub use read::entries::Entries;
 pub use read::iter::Iter;
+pub use read::keys::Keys;
 pub use read::resolve::Versioned;
 pub use read::salvage::{Hole, Salvage};
 pub use read::snapshot::Snapshot;

@@ -9,6 +9,7 @@ pub(crate) mod cursor;
 pub(crate) mod entries;
 mod gaps;
 pub(crate) mod iter;
+pub(crate) mod keys;
 pub(crate) mod merging_iter;
 #[cfg(feature = "mutants")]
 mod mutants;

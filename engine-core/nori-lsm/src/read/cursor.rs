@@ -150,6 +150,11 @@ impl Cursor {
         self.keyspace_store = store;
     }
 
+    /// Stops merging operands. Only keys may be read afterwards.
+    pub(super) fn skip_merges(&mut self) {
+        Arc::make_mut(&mut self.view).skips_merges = true;
+    }
+
     /// Moves to the first key, and returns whether there is one.
     ///
     /// # Errors

@@ -9,18 +9,19 @@ use crate::read::iter::Iter;
 
 /// An [`Iterator`] over the keys and values in a range of a snapshot, in key order.
 ///
-/// Use `rev` to iterate backward. After it yields an error, the iterator ends.
+/// Use `rev` to iterate backward, and [`keys`](Self::keys) if you do not need the values. After it
+/// yields an error, the iterator ends.
 #[derive(Debug)]
-pub struct Entries(Option<Iter>);
+pub struct Entries(pub(super) Option<Iter>);
 
 type Entry = (Bytes, Bytes);
 
 impl Entries {
     #[inline]
-    fn advance(
+    pub(super) fn advance<T>(
         &mut self,
-        by: impl FnOnce(&mut Iter) -> Result<Option<Entry>, Error>,
-    ) -> Option<Result<Entry, Error>> {
+        by: impl FnOnce(&mut Iter) -> Result<Option<T>, Error>,
+    ) -> Option<Result<T, Error>> {
         let last = match by(self.0.as_mut()?) {
             Ok(Some(entry)) => return Some(Ok(entry)),
             Ok(None) => None,

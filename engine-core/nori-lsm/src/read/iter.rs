@@ -75,16 +75,7 @@ impl Iter {
     )]
     #[inline]
     pub fn next(&mut self) -> Result<Option<(Bytes, Bytes)>, Error> {
-        if !self.state.is_active()? {
-            return Ok(None);
-        }
-        let moved = if self.front.is_valid() {
-            self.front.next()
-        } else {
-            self.front.first()
-        };
-        if !self.state.check(moved)? || self.back.as_ref().is_some_and(|it| meet(&self.front, it)) {
-            self.state = State::Done;
+        if !self.step_front()? {
             return Ok(None);
         }
         self.state.check(self.front.fetch())?;
@@ -97,19 +88,9 @@ impl Iter {
     /// # Errors
     /// Same as [`next`](Self::next).
     pub fn prev(&mut self) -> Result<Option<(Bytes, Bytes)>, Error> {
-        if !self.state.is_active()? {
+        let (true, Some(back)) = (self.step_back()?, &mut self.back) else {
             return Ok(None);
-        }
-        let back = (self.back).get_or_insert_with(|| Box::new(self.front.sibling()));
-        let moved = if back.is_valid() {
-            back.prev()
-        } else {
-            back.last()
         };
-        if !self.state.check(moved)? || meet(&self.front, back) {
-            self.state = State::Done;
-            return Ok(None);
-        }
         self.state.check(back.fetch())?;
         Ok(Some((
             cut(&mut self.keys, back.key()),
@@ -129,6 +110,65 @@ impl Iter {
     #[must_use]
     pub fn key_after_range(&self) -> Option<Bytes> {
         self.front.key_after_range()
+    }
+
+    /// Stops merging operands. Only keys may be read afterwards.
+    pub(super) fn skip_merges(&mut self) {
+        self.front.skip_merges();
+        if let Some(back) = &mut self.back {
+            back.skip_merges();
+        }
+    }
+
+    /// As [`next`](Self::next), but does not read the value.
+    #[inline]
+    pub(super) fn next_key(&mut self) -> Result<Option<Bytes>, Error> {
+        let has_key = self.step_front()?;
+        Ok(has_key.then(|| cut(&mut self.keys, self.front.key())))
+    }
+
+    /// As [`prev`](Self::prev), but does not read the value.
+    pub(super) fn prev_key(&mut self) -> Result<Option<Bytes>, Error> {
+        let (true, Some(back)) = (self.step_back()?, &self.back) else {
+            return Ok(None);
+        };
+        Ok(Some(cut(&mut self.keys, back.key())))
+    }
+
+    /// Moves the front to the next key, and returns whether one remains.
+    #[inline]
+    fn step_front(&mut self) -> Result<bool, Error> {
+        if !self.state.is_active()? {
+            return Ok(false);
+        }
+        let moved = if self.front.is_valid() {
+            self.front.next()
+        } else {
+            self.front.first()
+        };
+        if !self.state.check(moved)? || self.back.as_ref().is_some_and(|it| meet(&self.front, it)) {
+            self.state = State::Done;
+            return Ok(false);
+        }
+        Ok(true)
+    }
+
+    /// Moves the back to the previous key, and returns whether one remains.
+    fn step_back(&mut self) -> Result<bool, Error> {
+        if !self.state.is_active()? {
+            return Ok(false);
+        }
+        let back = (self.back).get_or_insert_with(|| Box::new(self.front.sibling()));
+        let moved = if back.is_valid() {
+            back.prev()
+        } else {
+            back.last()
+        };
+        if !self.state.check(moved)? || meet(&self.front, back) {
+            self.state = State::Done;
+            return Ok(false);
+        }
+        Ok(true)
     }
 }
 

@@ -101,25 +101,30 @@ impl Resolve {
     }
 
     /// The version and value of `key`, a key of the tree. A value that is in a file is not read,
-    /// unless something is merged onto it.
+    /// unless something is merged onto it. Without `rules`, a key with operands is empty.
     ///
     /// # Errors
     /// `NoMergeOperator`, `Merge`; `Table`.
     pub(crate) fn finish(
         self,
-        rules: &Rules,
+        rules: Option<&Rules>,
         key: &[u8],
         base: Base,
     ) -> Result<Option<Resolved>, Error> {
-        let onto = match (base, self.operands.is_empty()) {
-            (Base::Nothing, true) => return Ok(None),
-            (Base::Value(found), true) => return Ok(Some(found)),
-            (Base::Nothing, false) => None,
-            (Base::Value(found), false) => Some(found.value.read()?),
+        let base = match base {
+            Base::Nothing => None,
+            Base::Value(found) => Some(found),
         };
-        let (id, user) = (keys::id_of(key), keys::user_key(key));
-        let operands = self.operands.iter().map(|operand| &operand[..]);
-        let value = rules.fold(id, user, onto.as_deref(), operands)?;
+        if self.operands.is_empty() {
+            return Ok(base);
+        }
+        let mut value = Vec::new();
+        if let Some(rules) = rules {
+            let onto = base.map(|found| found.value.read()).transpose()?;
+            let (id, user) = (keys::id_of(key), keys::user_key(key));
+            let operands = self.operands.iter().map(|operand| &operand[..]);
+            value = rules.fold(id, user, onto.as_deref(), operands)?;
+        }
         Ok(Some(Resolved {
             version: self.newest,
             value: Stored::Inline(value.into()),

@@ -40,6 +40,8 @@ pub(crate) struct View {
     /// Set if this view omits unreadable blocks: the keyspace whose holes the reader was told, and
     /// the original view, in which all other keyspaces are read.
     pub(crate) salvaged: Option<(u16, Arc<Self>)>,
+    /// Set if the reader needs only keys. A key with operands then has an empty value.
+    pub(crate) skips_merges: bool,
 }
 
 impl View {
@@ -65,6 +67,11 @@ impl View {
             earliest.note(expiry::expires_at(stored));
         }
         is_expired
+    }
+
+    /// The rules by which operands are merged, unless the reader needs only keys.
+    pub(crate) fn merge_rules(&self) -> Option<&Rules> {
+        (!self.skips_merges).then_some(&self.rules)
     }
 
     /// The value of `key`, a key of the tree, as of `at`.
@@ -103,7 +110,7 @@ impl View {
             resolve.cover(memtable.ranges().covering(key, at));
             let get = |at| Ok(memtable.get(key, at).map(|found| raw(found, None)));
             if let Some(base) = versions(&mut resolve, at, get, &is_expired)? {
-                return resolve.finish(&self.rules, key, base);
+                return resolve.finish(self.merge_rules(), key, base);
             }
         }
         let mut found = None;
@@ -125,7 +132,7 @@ impl View {
             found = versions(&mut resolve, at, get, &is_expired)?;
             Ok(found.is_some())
         })?;
-        resolve.finish(&self.rules, key, found.unwrap_or(Base::Nothing))
+        resolve.finish(self.merge_rules(), key, found.unwrap_or(Base::Nothing))
     }
 
     /// Whether the newest value of `key`, a key of the tree, can be read without the disk. False

@@ -205,6 +205,7 @@ pub(crate) fn open(
         own: None,
         earliest_expiry: None,
         salvaged: None,
+        skips_merges: false,
     };
     let tree = Arc::new(Tree::new(
         Arc::clone(&context),

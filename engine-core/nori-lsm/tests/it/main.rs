@@ -23,6 +23,7 @@ mod fuzz;
 mod gaps;
 mod horizon;
 mod ingest;
+mod keys;
 mod keyspaces;
 mod layout;
 mod limits;

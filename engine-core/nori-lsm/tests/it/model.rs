@@ -95,6 +95,8 @@ fn check(lsm: &Lsm, snapshot: &Snapshot, model: &Model, from: Bound<Bytes>, to: 
         check_behind(iter(), model, &to);
     }
     assert_eq!(backward(iter()).unwrap(), expected);
+    let keys = iter().into_iter().keys().map(Result::unwrap);
+    assert!(keys.eq(expected.into_iter().map(|(key, _)| key)));
 }
 
 /// Checks that `behind` returns no later key than the first one after the range.

@@ -157,7 +157,7 @@ impl Cursor {
             self.merge_mut().next()?;
         }
         let base = base.unwrap_or(Base::Nothing);
-        let read = resolve.finish(&self.view.rules, &self.key, base)?;
+        let read = resolve.finish(self.view.merge_rules(), &self.key, base)?;
         Ok(read.map(|found| found.value))
     }
 
@@ -244,7 +244,7 @@ impl Cursor {
                 break;
             }
         }
-        resolve.finish(&self.view.rules, &self.key, base)
+        resolve.finish(self.view.merge_rules(), &self.key, base)
     }
 
     /// Returns whether a range tombstone covers the merge's current entry, and if so advances the
