@@ -169,6 +169,10 @@ pub enum Error {
     /// Nothing was changed.
     #[error("a stored TTL must be at least 1 ms; pass `None` for values that never expire")]
     TtlTooShort,
+    /// A read-only store cannot be checkpointed or backed up, because some of its writes are only
+    /// in its log. Nothing was copied.
+    #[error("the read-only store has unflushed writes; open it for writing to flush or copy it")]
+    NeedsFlush,
 }
 
 /// The kind of corruption: the integrity check that stored data failed.

@@ -8,7 +8,6 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
 use core::time::Duration;
-use std::path::PathBuf;
 use std::thread::{self, JoinHandle};
 
 use nori_env::sync::{AtomicBool, Ordering};
@@ -22,8 +21,6 @@ use crate::jobs::queue::{Job, JobState};
 /// A few threads that step the jobs of one store.
 pub(crate) struct Pool {
     scheduler: Arc<Scheduler>,
-    /// The directory of the store, if it is in one.
-    pub(crate) path: Option<PathBuf>,
     shutdown: Arc<AtomicBool>,
     threads: Vec<JoinHandle<()>>,
 }
@@ -31,14 +28,9 @@ pub(crate) struct Pool {
 impl Pool {
     /// # Errors
     /// `Io` when a thread cannot be started; none is left running.
-    pub(crate) fn start(
-        scheduler: &Arc<Scheduler>,
-        path: Option<PathBuf>,
-        threads: u32,
-    ) -> Result<Self, Error> {
+    pub(crate) fn start(scheduler: &Arc<Scheduler>, threads: u32) -> Result<Self, Error> {
         let mut pool = Self {
             scheduler: Arc::clone(scheduler),
-            path,
             shutdown: Arc::default(),
             threads: Vec::new(),
         };

@@ -84,6 +84,7 @@ impl Lsm {
     /// # Errors
     /// - [`Error::Io`] with the kind `Fenced` if another owner has locked `backups`.
     /// - [`Error::Table`] if a table in this store, or its copy, is corrupt.
+    /// - [`Error::NeedsFlush`] if this store is read-only and has unflushed writes.
     /// - Any other error from flushing or copying.
     ///
     /// Earlier generations are not affected.

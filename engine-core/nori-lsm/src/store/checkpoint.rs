@@ -23,7 +23,8 @@ impl Lsm {
     /// is a separate store that contains all writes made before the call.
     ///
     /// If both directories are on the same file system, tables are hard-linked and use no
-    /// additional space. Otherwise they are copied and verified.
+    /// additional space. Otherwise they are copied and verified. This also works on a read-only
+    /// store, provided that it was [flushed](Self::flush) before it was closed.
     ///
     /// Returns the sequence number of the last write in the checkpoint.
     ///
@@ -33,10 +34,10 @@ impl Lsm {
     pub fn checkpoint(&self, path: impl AsRef<std::path::Path>) -> Result<SeqNo, Error> {
         let target = nori_env::DirStore::open(path)?;
         let to = target.path().to_path_buf();
-        let from = self.pool.lock().as_ref().and_then(|pool| pool.path.clone());
         let link = |id: ObjectId| {
             let name = alloc::format!("{id}");
-            let linked = from
+            let linked = self
+                .path
                 .as_ref()
                 .map(|from| std::fs::hard_link(from.join(&name), to.join(&name)));
             linked.is_some_and(|linked| linked.is_ok())
@@ -55,6 +56,7 @@ impl Lsm {
     /// - [`Error::NotEmpty`] if `target` is not empty.
     /// - [`Error::Io`] with the kind `Fenced` if another owner has `target` open.
     /// - [`Error::Table`] if a table is corrupt.
+    /// - [`Error::NeedsFlush`] if this store is read-only and has unflushed writes.
     ///
     /// A failed checkpoint does not leave behind a partial store that can be opened.
     pub fn checkpoint_in(
@@ -108,7 +110,10 @@ impl Engine {
     /// Flushes everything written before the call; returns the live set and the levels, which keep
     /// its tables from being deleted.
     pub(crate) fn flushed_live(&self) -> Result<(LiveSet, Arc<Levels>), Error> {
-        self.scheduler.flush_all()?;
+        match self.scheduler.flush_all() {
+            Err(Error::ReadOnly) => self.check_flushed()?,
+            flushed => flushed?,
+        }
         // Levels change only under the manifest's lock.
         let manifest = self.tree.manifest();
         let live = LiveSet {
@@ -118,6 +123,17 @@ impl Engine {
             ..manifest.live().clone()
         };
         Ok((live, Arc::clone(&self.current.view().levels)))
+    }
+
+    /// Checks that the tables of a read-only store hold all of its writes.
+    fn check_flushed(&self) -> Result<(), Error> {
+        if self.context.is_closed() {
+            return Err(nori_wal::Error::Closed.into());
+        }
+        if self.current.flushed_seqno() < self.current.visible() {
+            return Err(Error::NeedsFlush);
+        }
+        Ok(())
     }
 
     fn begin(&self, target: &Arc<dyn BlockStore>, live: LiveSet) -> Result<(), Error> {

@@ -4,7 +4,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Range;
 #[cfg(any(unix, windows))]
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use bytes::Bytes;
 use nori_env::sync::{AtomicU64, Ordering};
@@ -48,7 +48,10 @@ pub struct Lsm {
     pub(super) engine: Arc<Engine>,
     /// The background threads, which stop at `close` or when the last handle is dropped.
     #[cfg(any(unix, windows))]
-    pub(super) pool: Arc<Mutex<Option<Pool>>>,
+    pool: Arc<Mutex<Option<Pool>>>,
+    /// The directory of the store, if it is in one.
+    #[cfg(any(unix, windows))]
+    pub(super) path: Option<Arc<Path>>,
 }
 
 impl Lsm {
@@ -94,7 +97,7 @@ impl Lsm {
         if let Some(max) = options.open_files_max {
             store = store.with_open_files_max(max);
         }
-        let path = store.path().to_path_buf();
+        let path = store.path().into();
         Self::start(Arc::new(store), Some(path), options, corrupt)
     }
 
@@ -114,7 +117,7 @@ impl Lsm {
     #[cfg(any(unix, windows))]
     fn start(
         store: Arc<dyn BlockStore>,
-        path: Option<PathBuf>,
+        path: Option<Arc<Path>>,
         options: Options,
         corrupt: CorruptFiles,
     ) -> Result<Self, Error> {
@@ -124,10 +127,9 @@ impl Lsm {
             .as_ref()
             .map(|path| path.as_os_str().as_encoded_bytes());
         let engine = open::open(store, directory, clock, entropy, options, corrupt)?;
-        let pool =
-            (mode == OpenMode::ReadWrite).then(|| Pool::start(&engine.scheduler, path, threads));
+        let pool = (mode == OpenMode::ReadWrite).then(|| Pool::start(&engine.scheduler, threads));
         let pool = Arc::new(Mutex::new(pool.transpose()?));
-        Ok(Self { engine, pool })
+        Ok(Self { engine, pool, path })
     }
 
     /// Opens the store in the block store `store`, or creates one if `store` is empty. Every
@@ -184,6 +186,8 @@ impl Lsm {
             engine,
             #[cfg(any(unix, windows))]
             pool: Arc::default(),
+            #[cfg(any(unix, windows))]
+            path: None,
         }
     }
 

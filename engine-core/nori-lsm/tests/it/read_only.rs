@@ -132,3 +132,35 @@ fn several_readers_share_a_directory() {
         assert_eq!(reader.get(b"key").unwrap().unwrap(), "value");
     }
 }
+
+#[test]
+fn read_only_store_has_checkpoints_once_it_is_flushed() {
+    let dir = tempfile::tempdir().unwrap();
+    let [store, copy] = ["store", "copy"].map(|name| dir.path().join(name));
+    let writer = || Lsm::open(&store, Options::default()).unwrap();
+    let reader = || {
+        let options = Options {
+            mode: OpenMode::ReadOnly,
+            ..Options::default()
+        };
+        Lsm::open(&store, options).unwrap()
+    };
+    let written = writer().put(b"key", b"value").unwrap();
+    assert_eq!(reader().checkpoint(&copy), Err(Error::NeedsFlush));
+
+    writer().flush().unwrap();
+    let lsm = reader();
+    assert_eq!(lsm.checkpoint(&copy), Ok(written));
+    #[cfg(unix)]
+    {
+        let table = nori_env::ObjectId::table(lsm.layout().tables[0].number);
+        let table = copy.join(table.to_string()).metadata().unwrap();
+        assert_eq!(std::os::unix::fs::MetadataExt::nlink(&table), 2);
+    }
+    lsm.close().unwrap();
+    let closed = lsm.checkpoint(dir.path().join("closed"));
+    assert!(matches!(closed, Err(Error::Log(_))));
+    let copy = Lsm::open(copy, Options::default()).unwrap();
+    assert_eq!(copy.get(b"key").unwrap().unwrap(), "value");
+    assert!(copy.put(b"key", b"newer").unwrap() > written);
+}
