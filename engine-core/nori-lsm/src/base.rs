@@ -13,6 +13,7 @@ pub(crate) mod finding;
 pub(crate) mod keys;
 pub(crate) mod layout;
 pub(crate) mod merge_operator;
+pub(crate) mod observer;
 pub(crate) mod options;
 pub(crate) mod rules;
 pub(crate) mod sort;
@@ -20,12 +21,14 @@ pub(crate) mod stats;
 pub(crate) mod store_id;
 
 use alloc::sync::Arc;
+use core::time::Duration;
 
 use nori_env::sync::{AtomicBool, Ordering, Park};
 use nori_env::{Clock, Entropy};
 
 use crate::Error;
-use crate::base::event::Events;
+use crate::base::event::{Event, Events};
+use crate::base::observer::{Observation, Observer};
 use crate::base::options::{OpenMode, Options};
 use crate::base::store_id::StoreId;
 
@@ -39,6 +42,7 @@ pub(crate) struct Context {
     /// No job writes a larger table. It is low on a small volume, and bounds `options.table_bytes`.
     pub(crate) table_bytes_max: u64,
     pub(crate) events: Events,
+    pub(crate) observer: Observer,
     /// Where idle worker threads wait; woken whenever there may be work.
     pub(crate) work: Arc<Park>,
     is_closed: AtomicBool,
@@ -60,9 +64,32 @@ impl Context {
             options,
             table_bytes_max,
             events: Events::default(),
+            observer: Observer::default(),
             work: Arc::new(Park::new()),
             is_closed: AtomicBool::new(false),
         }
+    }
+
+    /// Reports `event` to the observer, and keeps it for the caller to drain.
+    pub(crate) fn emit(&self, event: Event) {
+        self.observer.observe(Observation::Event(&event));
+        self.events.push(event);
+    }
+
+    /// Runs `work`, and reports its duration as `observation`. Without an observer, this does not
+    /// read the clock.
+    pub(crate) fn timed<T>(
+        &self,
+        observation: fn(Duration) -> Observation<'static>,
+        work: impl FnOnce() -> T,
+    ) -> T {
+        let began = self.observer.is_active().then(|| self.clock.now());
+        let result = work();
+        if let Some(began) = began {
+            let elapsed = self.clock.now().since(began);
+            self.observer.observe(observation(elapsed));
+        }
+        result
     }
 
     /// Rejects later writes. Returns whether the store was already closed.

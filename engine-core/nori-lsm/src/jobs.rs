@@ -31,6 +31,7 @@ mod reconcile;
 pub(crate) mod reserve;
 pub(crate) mod scrub;
 mod shape;
+mod sizes;
 pub(crate) mod spill;
 mod survey;
 mod wait;

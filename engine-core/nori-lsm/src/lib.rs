@@ -157,6 +157,8 @@
 //!   backup generations that share tables and are verified on both creation and restore.
 //!   [`Lsm::verify`] and [`Lsm::scrubbed`] report corruption, and [`OpenMode::ReadOnly`] opens a
 //!   store without writing to it. The [operations guide] explains when to use each.
+//! - **Metrics.** [`Lsm::set_meter`] records sync latency, stalls, compaction debt, disk usage and
+//!   cache hits.
 //! - **Snapshots** pin the tables that they read. The space is reclaimed once the snapshot is
 //!   dropped.
 //! - **Corruption.** A table or manifest that is missing or fails its checksums causes
@@ -244,6 +246,7 @@ pub use jobs::pressure::{Pressure, PressureLevel};
 pub use jobs::queue::{Job, JobState};
 pub use jobs::scrub::{ScrubPosition, Scrubbed};
 pub use nori_env::{BlockStore, Clock, Entropy, IoError, IoErrorKind, ObjectId, Owner};
+pub use nori_observe;
 pub use nori_sstable::{
     Compression, FilterKind, PrefixExtractor, SeqNo, TableMeta, TableOptions, VALUE_BYTES_MAX,
 };

@@ -17,6 +17,7 @@ mod keyspace_methods;
 mod keyspace_ref;
 mod locked_store;
 pub(crate) mod lsm;
+mod metrics;
 #[cfg(feature = "mutants")]
 mod mutants;
 mod open;

@@ -37,7 +37,7 @@ impl Collect {
                 _ => {
                     self.objects.pop();
                     scheduler.scrub.forget(id);
-                    scheduler.context.events.push(Event::Deleted(id));
+                    scheduler.context.emit(Event::Deleted(id));
                 }
             }
         }

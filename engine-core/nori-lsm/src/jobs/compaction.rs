@@ -188,7 +188,7 @@ impl Compaction {
                 read_bytes += table.meta().size;
             }
         }
-        scheduler.context.events.push(Event::Compacted {
+        scheduler.context.emit(Event::Compacted {
             from: top,
             to: level,
             read_bytes,

@@ -12,6 +12,7 @@ use nori_sstable::SeqNo;
 
 use crate::Error;
 use crate::base::layout::TreeKey;
+use crate::base::observer::Observation;
 use crate::jobs::Scheduler;
 #[cfg(feature = "mutants")]
 use crate::jobs::mutants;
@@ -42,9 +43,10 @@ impl Scheduler {
         let Some(object) = error.damaged_object() else {
             return false;
         };
-        let mut is_live = false;
+        let (mut is_live, mut is_new) = (false, false);
         for (_, table) in self.current.view().levels.all_tables() {
             if table.needs(object) {
+                is_new |= !table.is_set_aside();
                 table.set_aside(error);
                 is_live = true;
             }
@@ -53,6 +55,9 @@ impl Scheduler {
             self.had_damage.store(true, Ordering::Release);
             // The job that has failed on it is not handed out again.
             self.end_pause();
+        }
+        if is_new {
+            self.context.observer.observe(Observation::Corrupt(error));
         }
         is_live
     }

@@ -108,7 +108,7 @@ impl Flush {
             .install_flush(Change::new_run(tables), &self.memtables)?;
         scheduler.counters.flushed(bytes);
         scheduler.counters.separated(self.out.values());
-        scheduler.context.events.push(Event::Flushed {
+        scheduler.context.emit(Event::Flushed {
             bytes,
             tables: tables_written,
         });

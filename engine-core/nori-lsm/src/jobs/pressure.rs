@@ -13,6 +13,7 @@ use nori_sstable::SeqNo;
 
 use crate::Error;
 use crate::base::event::Event;
+use crate::base::observer::Observation;
 use crate::base::stats::count;
 use crate::jobs::Scheduler;
 use crate::jobs::queue::StepOutcome;
@@ -158,16 +159,19 @@ impl Scheduler {
                 if all >= SERVED_DELAY_NANOS_MIN {
                     // The writer that crosses the threshold pays for the writers before it.
                     let all = self.owed_nanos.swap(0, Ordering::Relaxed);
-                    self.serve_delay(Duration::from_nanos(all.min(SERVED_DELAY_NANOS_MAX)))?;
+                    let delay = Duration::from_nanos(all.min(SERVED_DELAY_NANOS_MAX));
+                    self.context
+                        .timed(Observation::Delayed, || self.serve_delay(delay))?;
                 }
                 Ok(())
             }
             PressureLevel::Stalled => {
                 self.counters.stalls.fetch_add(1, Ordering::Relaxed);
-                self.context.events.push(Event::Stalled);
-                let worked =
-                    self.work_until(|view| self.pressure_of(view).level < PressureLevel::Stalled);
-                self.context.events.push(Event::Resumed);
+                self.context.emit(Event::Stalled);
+                let worked = self.context.timed(Observation::Stalled, || {
+                    self.work_until(|view| self.pressure_of(view).level < PressureLevel::Stalled)
+                });
+                self.context.emit(Event::Resumed);
                 worked
             }
         }

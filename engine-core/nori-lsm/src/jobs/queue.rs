@@ -226,7 +226,7 @@ impl Task {
             }
             Err(error) => {
                 work.abandon(scheduler);
-                scheduler.context.events.push(Event::Failed {
+                scheduler.context.emit(Event::Failed {
                     kind: self.kind,
                     error: error.clone(),
                 });

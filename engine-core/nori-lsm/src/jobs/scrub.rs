@@ -20,6 +20,7 @@ use norikv_types::{Mono, Threshold, WallMs};
 
 use crate::Error;
 use crate::base::finding::Finding;
+use crate::base::observer::Observation;
 use crate::jobs::Scheduler;
 use crate::tree::levels::Levels;
 
@@ -191,7 +192,9 @@ impl Scheduler {
                 let pieces = u32::try_from(table.meta().size / piece_bytes).unwrap_or(u32::MAX);
                 state.next_at += pause.saturating_mul(pieces);
             }
-            let finding = Finding::from_error(id, error.into())?;
+            let error = Error::from(error);
+            let finding = Finding::from_error(id, error.clone())?;
+            self.context.observer.observe(Observation::Corrupt(&error));
             state.done.findings.retain(|known| known.object != id);
             state.done.findings.push(finding);
         }

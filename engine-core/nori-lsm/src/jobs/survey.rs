@@ -103,7 +103,7 @@ impl Survey {
                 Err(error) => {
                     self.findings.is_partial = true;
                     let kind = JobKind::Collect;
-                    scheduler.context.events.push(Event::Failed { kind, error });
+                    scheduler.context.emit(Event::Failed { kind, error });
                 }
             }
         }
@@ -124,7 +124,7 @@ impl Survey {
         scheduler.writer.rotate_unless_empty();
         !scheduler.writer.shrink_log().unwrap_or_else(|error| {
             let kind = JobKind::Collect;
-            scheduler.context.events.push(Event::Failed { kind, error });
+            scheduler.context.emit(Event::Failed { kind, error });
             false
         })
     }

@@ -6,6 +6,7 @@ use core::time::Duration;
 use nori_env::ObjectId;
 
 use crate::base::keys;
+use crate::base::observer::Observation;
 use crate::jobs::damage::DamagedTable;
 use crate::{Error, Lsm, Salvage, ScrubPosition, Snapshot};
 
@@ -94,7 +95,14 @@ impl Lsm {
     /// # Errors
     /// An I/O error. After a failed sync, the store can no longer flush.
     pub fn repair_manifest(&self) -> Result<Option<Error>, Error> {
-        self.engine.tree.manifest().repair()
+        let found = self.engine.tree.manifest().repair()?;
+        if let Some(error) = &found {
+            self.engine
+                .context
+                .observer
+                .observe(Observation::Corrupt(error));
+        }
+        Ok(found)
     }
 
     /// Resumes the background scrub from a [`position`](crate::Scrubbed::position) that was saved

@@ -15,6 +15,7 @@ use nori_sstable::SeqNo;
 use norikv_types::Mono;
 
 use crate::base::event::Event;
+use crate::base::observer::Observation;
 #[cfg(any(unix, windows))]
 use crate::base::options::OpenMode;
 use crate::base::options::Options;
@@ -242,6 +243,7 @@ impl Lsm {
         self.engine.context.check_writable()?;
         let admitted = self.engine.scheduler.keep_reserve(&batch.0, Mode::NoWait)?;
         if admitted == Admitted::WithRoom && self.pressure().level == PressureLevel::Stalled {
+            self.engine.context.observer.observe(Observation::Rejected);
             return Err(Error::Stalled);
         }
         self.engine.writer.try_write(batch.0)
@@ -464,6 +466,7 @@ impl Lsm {
         };
         #[cfg(any(unix, windows))]
         drop(self.pool.lock().take());
+        engine.context.observer.observe(Observation::Changed);
         LockedStore::close_all(&engine.locks);
         closed
     }

@@ -8,6 +8,7 @@ use alloc::sync::Arc;
 use nori_wal::Lsn;
 
 use crate::Error;
+use crate::base::observer::Observation;
 use crate::memory::memtable::Memtable;
 use crate::tree::ManifestGuard;
 use crate::tree::change::{Change, FlushPoint};
@@ -79,6 +80,7 @@ impl Writer {
             self.current.pins.note_flushed(flushed);
             heat.flushed();
         }
+        self.context.observer.observe(Observation::Changed);
         Ok(())
     }
 

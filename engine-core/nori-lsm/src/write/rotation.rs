@@ -61,7 +61,7 @@ impl Writer {
         });
         let bytes = before.active.bytes();
         drop(before);
-        self.context.events.push(Event::Rotated { bytes });
+        self.context.emit(Event::Rotated { bytes });
         self.context.work.wake();
     }
 }

@@ -28,6 +28,7 @@ mod keyspaces;
 mod layout;
 mod limits;
 mod merging;
+mod metrics;
 mod missing_log;
 mod model;
 mod open;

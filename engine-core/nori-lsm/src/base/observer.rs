@@ -1,0 +1,56 @@
+//! Passes what happens in a store on to its metrics.
+//!
+//! **Invariant: observing never changes what the store does.** The metrics are behind a trait
+//! object that only `set_meter` creates, so the linker removes them from programs that do not call
+//! it. Reads and ordinary writes observe nothing.
+
+use alloc::sync::Arc;
+use core::fmt::Debug;
+use core::time::Duration;
+
+use nori_env::sync::Mutex;
+
+use crate::Error;
+use crate::base::event::Event;
+
+/// The receivers of a store's observations.
+#[derive(Debug, Default)]
+pub(crate) struct Observer {
+    pub(crate) recorder: Mutex<Option<Arc<dyn Recorder>>>,
+}
+
+/// Something that an operator may want to know.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Observation<'a> {
+    Event(&'a Event),
+    /// The live tables changed, or the store was closed.
+    Changed,
+    /// A write was rejected because it would have stalled.
+    Rejected,
+    /// A stall ended after this long.
+    Stalled(Duration),
+    /// A write was delayed this long to avoid a stall.
+    Delayed(Duration),
+    /// A file is corrupt. The same file may be reported again.
+    Corrupt(&'a Error),
+}
+
+/// Turns observations into metrics.
+pub(crate) trait Recorder: Debug + Send + Sync {
+    /// The caller may hold any lock of the store, except that of the current view.
+    fn record(&self, observation: Observation<'_>);
+}
+
+impl Observer {
+    pub(crate) fn observe(&self, observation: Observation<'_>) {
+        let recorder = self.recorder.lock().clone();
+        if let Some(recorder) = recorder {
+            recorder.record(observation);
+        }
+    }
+
+    /// Whether anything receives observations.
+    pub(crate) fn is_active(&self) -> bool {
+        self.recorder.lock().is_some()
+    }
+}
