@@ -19,6 +19,8 @@ pub(crate) mod rules;
 pub(crate) mod sort;
 pub(crate) mod stats;
 pub(crate) mod store_id;
+#[cfg(feature = "tracing")]
+mod trace;
 
 use alloc::sync::Arc;
 use core::time::Duration;
@@ -55,6 +57,7 @@ impl Context {
         entropy: Arc<dyn Entropy>,
         mut options: Options,
         table_bytes_max: u64,
+        observer: Observer,
     ) -> Self {
         options.table_bytes = options.table_bytes.min(table_bytes_max);
         Self {
@@ -64,7 +67,7 @@ impl Context {
             options,
             table_bytes_max,
             events: Events::default(),
-            observer: Observer::default(),
+            observer,
             work: Arc::new(Park::new()),
             is_closed: AtomicBool::new(false),
         }

@@ -1,4 +1,4 @@
-//! Passes what happens in a store on to its metrics.
+//! Passes what happens in a store on to its metrics and to `tracing`.
 //!
 //! **Invariant: observing never changes what the store does.** The metrics are behind a trait
 //! object that only `set_meter` creates, so the linker removes them from programs that do not call
@@ -14,15 +14,24 @@ use crate::Error;
 use crate::base::event::Event;
 
 /// The receivers of a store's observations.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(crate) struct Observer {
     pub(crate) recorder: Mutex<Option<Arc<dyn Recorder>>>,
+    /// Tells the events of two stores apart.
+    #[cfg(feature = "tracing")]
+    directory: Option<alloc::string::String>,
 }
 
 /// Something that an operator may want to know.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Observation<'a> {
     Event(&'a Event),
+    /// The store was opened, and has replayed its log.
+    #[cfg(feature = "tracing")]
+    Recovered {
+        last_seqno: nori_sstable::SeqNo,
+        unflushed_bytes: u64,
+    },
     /// The live tables changed, or the store was closed.
     Changed,
     /// A write was rejected because it would have stalled.
@@ -42,7 +51,22 @@ pub(crate) trait Recorder: Debug + Send + Sync {
 }
 
 impl Observer {
+    /// `directory` is the path of the store, if it has one.
+    #[cfg_attr(
+        not(feature = "tracing"),
+        expect(unused_variables, reason = "only events name it")
+    )]
+    pub(crate) fn new(directory: Option<&[u8]>) -> Self {
+        Self {
+            recorder: Mutex::default(),
+            #[cfg(feature = "tracing")]
+            directory: directory.map(|path| alloc::string::String::from_utf8_lossy(path).into()),
+        }
+    }
+
     pub(crate) fn observe(&self, observation: Observation<'_>) {
+        #[cfg(feature = "tracing")]
+        super::trace::trace(self.directory.as_deref(), observation);
         let recorder = self.recorder.lock().clone();
         if let Some(recorder) = recorder {
             recorder.record(observation);
@@ -51,6 +75,6 @@ impl Observer {
 
     /// Whether anything receives observations.
     pub(crate) fn is_active(&self) -> bool {
-        self.recorder.lock().is_some()
+        cfg!(feature = "tracing") || self.recorder.lock().is_some()
     }
 }

@@ -15,6 +15,9 @@ use norikv_types::Threshold;
 
 use crate::Error;
 use crate::base::Context;
+#[cfg(feature = "tracing")]
+use crate::base::observer::Observation;
+use crate::base::observer::Observer;
 use crate::base::options::{Log, OpenMode, Options};
 use crate::base::rules::Rules;
 use crate::base::store_id::StoreId;
@@ -81,7 +84,15 @@ pub(crate) fn open(
         Some(_) => reserve::table_bytes_max(&*store, &recovered.live),
         None => u64::MAX,
     };
-    let context = Arc::new(Context::new(id, clock, entropy, options, table_bytes_max));
+    let observer = Observer::new(directory);
+    let context = Arc::new(Context::new(
+        id,
+        clock,
+        entropy,
+        options,
+        table_bytes_max,
+        observer,
+    ));
     let Context {
         clock,
         entropy,
@@ -231,6 +242,11 @@ pub(crate) fn open(
         Arc::clone(&current),
         Arc::clone(&writer),
     ));
+    #[cfg(feature = "tracing")]
+    context.observer.observe(Observation::Recovered {
+        last_seqno: last,
+        unflushed_bytes,
+    });
     for error in &corruption {
         scheduler.set_aside(error);
     }

@@ -44,6 +44,8 @@ mod space;
 mod stored_ttl;
 mod support;
 mod threads;
+#[cfg(feature = "tracing")]
+mod trace;
 mod trailer;
 mod values;
 mod verify;
