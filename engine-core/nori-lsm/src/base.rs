@@ -19,8 +19,8 @@ pub(crate) mod rules;
 pub(crate) mod sort;
 pub(crate) mod stats;
 pub(crate) mod store_id;
-#[cfg(feature = "tracing")]
-mod trace;
+#[cfg(all(feature = "tracing", any(unix, windows)))]
+pub(crate) mod trace;
 
 use alloc::sync::Arc;
 use core::time::Duration;
@@ -79,14 +79,14 @@ impl Context {
         self.events.push(event);
     }
 
-    /// Runs `work`, and reports its duration as `observation`. Without an observer, this does not
+    /// Runs `work`, and reports its duration as `observation`. Without a meter, this does not
     /// read the clock.
     pub(crate) fn timed<T>(
         &self,
         observation: fn(Duration) -> Observation<'static>,
         work: impl FnOnce() -> T,
     ) -> T {
-        let began = self.observer.is_active().then(|| self.clock.now());
+        let began = self.observer.has_meter().then(|| self.clock.now());
         let result = work();
         if let Some(began) = began {
             let elapsed = self.clock.now().since(began);

@@ -158,8 +158,8 @@
 //!   [`Lsm::verify`] and [`Lsm::scrubbed`] report corruption, and [`OpenMode::ReadOnly`] opens a
 //!   store without writing to it. The [operations guide] explains when to use each.
 //! - **Metrics.** [`Lsm::set_meter`] records sync latency, stalls, compaction debt, disk usage and
-//!   cache hits. With the feature `tracing`, recoveries, corruption, failed jobs and stalls are also
-//!   reported as `tracing` events with the target `nori_lsm`.
+//!   cache hits. With the feature `tracing`, recoveries, corruption, failed jobs and stalls are
+//!   also reported as `tracing` events with the target `nori_lsm`.
 //! - **Snapshots** pin the tables that they read. The space is reclaimed once the snapshot is
 //!   dropped.
 //! - **Corruption.** A table or manifest that is missing or fails its checksums causes

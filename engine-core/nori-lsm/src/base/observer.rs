@@ -12,26 +12,21 @@ use nori_env::sync::Mutex;
 
 use crate::Error;
 use crate::base::event::Event;
+#[cfg(all(feature = "tracing", any(unix, windows)))]
+use crate::base::trace::Tracer;
 
 /// The receivers of a store's observations.
 #[derive(Debug)]
 pub(crate) struct Observer {
     pub(crate) recorder: Mutex<Option<Arc<dyn Recorder>>>,
-    /// Tells the events of two stores apart.
-    #[cfg(feature = "tracing")]
-    directory: Option<alloc::string::String>,
+    #[cfg(all(feature = "tracing", any(unix, windows)))]
+    pub(crate) tracer: Tracer,
 }
 
 /// Something that an operator may want to know.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Observation<'a> {
     Event(&'a Event),
-    /// The store was opened, and has replayed its log.
-    #[cfg(feature = "tracing")]
-    Recovered {
-        last_seqno: nori_sstable::SeqNo,
-        unflushed_bytes: u64,
-    },
     /// The live tables changed, or the store was closed.
     Changed,
     /// A write was rejected because it would have stalled.
@@ -53,28 +48,27 @@ pub(crate) trait Recorder: Debug + Send + Sync {
 impl Observer {
     /// `directory` is the path of the store, if it has one.
     #[cfg_attr(
-        not(feature = "tracing"),
-        expect(unused_variables, reason = "only events name it")
+        not(all(feature = "tracing", any(unix, windows))),
+        expect(unused_variables, reason = "only traced events name it")
     )]
     pub(crate) fn new(directory: Option<&[u8]>) -> Self {
         Self {
             recorder: Mutex::default(),
-            #[cfg(feature = "tracing")]
-            directory: directory.map(|path| alloc::string::String::from_utf8_lossy(path).into()),
+            #[cfg(all(feature = "tracing", any(unix, windows)))]
+            tracer: Tracer::new(directory),
         }
     }
 
     pub(crate) fn observe(&self, observation: Observation<'_>) {
-        #[cfg(feature = "tracing")]
-        super::trace::trace(self.directory.as_deref(), observation);
+        #[cfg(all(feature = "tracing", any(unix, windows)))]
+        self.tracer.trace(observation);
         let recorder = self.recorder.lock().clone();
         if let Some(recorder) = recorder {
             recorder.record(observation);
         }
     }
 
-    /// Whether anything receives observations.
-    pub(crate) fn is_active(&self) -> bool {
-        cfg!(feature = "tracing") || self.recorder.lock().is_some()
+    pub(crate) fn has_meter(&self) -> bool {
+        self.recorder.lock().is_some()
     }
 }

@@ -192,8 +192,6 @@ impl Recorder for Metrics {
         let nanos = |time: Duration| u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
         match observation {
             Observation::Event(event) => self.record_event(event),
-            #[cfg(feature = "tracing")]
-            Observation::Recovered { .. } => {}
             Observation::Changed => self.update_gauges(),
             Observation::Rejected => self.stalls.add(1),
             Observation::Stalled(time) => self.stall_time.record(nanos(time)),

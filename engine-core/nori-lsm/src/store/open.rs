@@ -15,8 +15,6 @@ use norikv_types::Threshold;
 
 use crate::Error;
 use crate::base::Context;
-#[cfg(feature = "tracing")]
-use crate::base::observer::Observation;
 use crate::base::observer::Observer;
 use crate::base::options::{Log, OpenMode, Options};
 use crate::base::rules::Rules;
@@ -242,11 +240,8 @@ pub(crate) fn open(
         Arc::clone(&current),
         Arc::clone(&writer),
     ));
-    #[cfg(feature = "tracing")]
-    context.observer.observe(Observation::Recovered {
-        last_seqno: last,
-        unflushed_bytes,
-    });
+    #[cfg(all(feature = "tracing", any(unix, windows)))]
+    context.observer.tracer.opened(last, unflushed_bytes);
     for error in &corruption {
         scheduler.set_aside(error);
     }

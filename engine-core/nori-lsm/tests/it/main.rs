@@ -44,7 +44,6 @@ mod space;
 mod stored_ttl;
 mod support;
 mod threads;
-#[cfg(feature = "tracing")]
 mod trace;
 mod trailer;
 mod values;

@@ -1,4 +1,5 @@
 //! The events that a store sends to `tracing`.
+#![cfg(any(unix, windows))]
 
 use std::cell::RefCell;
 use std::fmt::{Debug, Write as _};
