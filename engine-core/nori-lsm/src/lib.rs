@@ -219,6 +219,7 @@ mod write;
 mod jobs;
 
 // The public handles.
+pub mod series;
 mod store;
 
 #[cfg(feature = "fuzzing")]

@@ -163,6 +163,7 @@ mod release;
 mod resume;
 mod rotate;
 mod segment;
+pub mod series;
 mod shrink;
 mod sizing;
 mod state;

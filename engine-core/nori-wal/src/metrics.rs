@@ -9,9 +9,9 @@ use nori_env::Clock;
 use nori_observe::{Counter, Gauge, Histogram, Meter};
 use norikv_types::Mono;
 
-use crate::Wal;
 use crate::format::FrameBuf;
 use crate::state::State;
+use crate::{Wal, series};
 
 /// The series of one log. They are updated under the lock of its [`State`].
 #[derive(Debug)]
@@ -77,16 +77,8 @@ impl Metrics {
     fn register(meter: &Meter) -> Result<Self, nori_observe::Error> {
         let meter = meter.sharing_series();
         Ok(Self {
-            sync_time: meter.timer(
-                "norikv_log_sync_seconds",
-                "Duration of a log group commit, including its sync.",
-                &[],
-            )?,
-            sync_records: meter.histogram(
-                "norikv_log_batch",
-                "Number of writes per log group commit.",
-                &[],
-            )?,
+            sync_time: series::sync_seconds(&meter)?,
+            sync_records: series::batch(&meter)?,
             written_bytes: meter.counter(
                 "norikv_log_written_bytes",
                 "Bytes that group commits wrote to the log.",

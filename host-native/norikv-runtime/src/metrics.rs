@@ -52,31 +52,15 @@ impl HostMetrics {
             )
         });
         Self {
-            log_sync: required(meter.timer(
-                "norikv_log_sync_seconds",
-                "Duration of a log group commit, including its sync.",
-                &[],
-            )),
-            log_batch: required(meter.histogram(
-                "norikv_log_batch",
-                "Number of writes per log group commit.",
-                &[],
-            )),
+            log_sync: required(nori_wal::series::sync_seconds(meter)),
+            log_batch: required(nori_wal::series::batch(meter)),
             log_seals: required(meter.counter(
                 "norikv_log_seals",
                 "Number of times an idle log was sealed. A seal proves where the log ends.",
                 &[],
             )),
-            flushes: required(meter.counter(
-                "norikv_flushes",
-                "Number of memtable flushes to disk.",
-                &[],
-            )),
-            files_corrupt: required(meter.counter(
-                "norikv_store_corruptions",
-                "Number of times this node found corruption in its store, outside the log.",
-                &[],
-            )),
+            flushes: required(nori_lsm::series::flushes(meter)),
+            files_corrupt: required(nori_lsm::series::corruptions(meter)),
             read_panics: required(meter.counter(
                 "norikv_read_panics",
                 "Reads that panicked because of a bug. The node keeps running.",

@@ -14,7 +14,7 @@ use nori_observe::{Counter, Gauge, Histogram, Meter};
 use crate::base::event::Event;
 use crate::base::observer::{Observation, Recorder};
 use crate::jobs::Scheduler;
-use crate::{Error, Lsm};
+use crate::{Error, Lsm, series};
 
 impl Lsm {
     /// Records the metrics of the store, its log and its block cache in `meter` from now on.
@@ -120,7 +120,7 @@ impl Metrics {
                 "norikv_write_delay_seconds",
                 "Time by which a write was delayed to avoid a stall.",
             )?,
-            flushes: counter("norikv_flushes", "Number of memtable flushes to disk.")?,
+            flushes: series::flushes(&meter)?,
             flush_bytes: counter("norikv_flush_written_bytes", "Bytes that flushes wrote.")?,
             compactions: counter("norikv_compactions", "Number of completed compactions.")?,
             compaction_bytes: counter(
@@ -131,10 +131,7 @@ impl Metrics {
                 "norikv_job_failures",
                 "Background jobs of the store that failed, such as flushes and compactions.",
             )?,
-            corruptions: counter(
-                "norikv_store_corruptions",
-                "Number of times this node found corruption in its store, outside the log.",
-            )?,
+            corruptions: series::corruptions(&meter)?,
             corrupt: Mutex::default(),
             gauges: Mutex::new(Gauges {
                 debt_bytes: share(
