@@ -15,6 +15,7 @@ use std::path::Path;
 
 pub use nori_lsm::{Bytes, Error, Options};
 use nori_lsm::{Compaction, Entries, Log, Lsm, OpenMode, Transaction};
+use nori_observe::Meter;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -88,6 +89,15 @@ impl<C: Command> Store<C> {
         }
         let command = PhantomData;
         Ok(Self { lsm, command })
+    }
+
+    /// Records the store's series in `meter`; see [`Lsm::set_meter`]. The member and its log take
+    /// theirs from [`Config::set_meter`](crate::Config::set_meter).
+    ///
+    /// # Errors
+    /// If a series conflicts with a registered one.
+    pub fn set_meter(&self, meter: &Meter) -> Result<(), nori_observe::Error> {
+        self.lsm.set_meter(meter)
     }
 
     /// The value of `key`. Call it within [`Member::read`](crate::Member::read).

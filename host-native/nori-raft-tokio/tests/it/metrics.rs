@@ -1,11 +1,19 @@
 //! The series of a member.
+#![expect(clippy::duplicate_mod, reason = "both examples run the same service")]
+
+#[expect(dead_code, reason = "the test calls `scrape` in place of `main`")]
+#[path = "../../examples/metrics_facade.rs"]
+mod metrics_facade;
+#[expect(dead_code, reason = "the test calls `scrape` in place of `main`")]
+#[path = "../../examples/prometheus.rs"]
+mod prometheus;
 
 use std::time::Duration;
 
 use nori_raft_tokio::nori_observe::{Meter, Value};
 use nori_raft_tokio::{ErrorKind, Member};
 
-use crate::group::{Group, TIMEOUT, Text, leader, start};
+use crate::group::{FORK, Group, TIMEOUT, Text, leader, start};
 
 async fn start_metered(group: &Group, at: usize, meter: &Meter) -> Member<Text> {
     let mut config = group.config(at);
@@ -77,4 +85,21 @@ async fn conflicting_series_fails_the_start() {
     let mut config = group.config(0);
     config.set_meter(&meter);
     assert_eq!(start(config).await.unwrap_err().kind, ErrorKind::Invalid);
+}
+
+#[test]
+fn both_exporters_show_a_store_a_log_and_a_member() {
+    let _no_fork = FORK.blocking_read();
+    for text in [prometheus::scrape(), metrics_facade::scrape()] {
+        let text = text.unwrap();
+        let value = |series: &str| {
+            let line = text.lines().find_map(|line| line.strip_prefix(series));
+            let value = line.unwrap_or_else(|| panic!("{series} is missing from {text}"));
+            value.trim().parse::<u64>().unwrap()
+        };
+        assert!(value("norikv_flushes_total{service=\"orders\"}") >= 1);
+        assert!(value("norikv_log_sync_seconds_count{service=\"orders\"}") >= 10);
+        assert_eq!(value("norikv_proposals_total{service=\"orders\"}"), 10);
+        assert!(text.contains("le=\"0.25\""), "{text}");
+    }
 }
