@@ -46,7 +46,7 @@ pub enum Error {
         "the bounds of `{0}` must be one or more finite, non-negative numbers in ascending order"
     )]
     InvalidBounds(Box<str>),
-    /// The metric is already registered, so its bucket bounds can no longer change.
-    #[error("`{0}` is already registered; set its bounds before that")]
+    /// The metric is already registered or has chosen bounds, so its bounds can no longer change.
+    #[error("`{0}` already has other bounds; set them once, before it is registered")]
     BoundsFixed(Box<str>),
 }

@@ -110,12 +110,13 @@ impl Meter {
     ///
     /// # Errors
     /// Returns [`Error::InvalidName`], [`Error::InvalidBounds`], or [`Error::BoundsFixed`] if `name`
-    /// is already registered with other bounds. The meter is unchanged.
+    /// already has other bounds, whatever its labels. The meter is unchanged.
     pub fn set_bounds(&self, name: &str, bounds: &[f64]) -> Result<(), Error> {
         check_name(name, Kind::Histogram, Unit::AsNamed)?;
         let bounds = Bounds::new(bounds).ok_or_else(|| Error::InvalidBounds(name.into()))?;
         let mut registry = self.registry.lock();
-        if registry.families.contains_key(name) && registry.bounds.get(name) != Some(&bounds) {
+        let chosen = registry.bounds.get(name);
+        if chosen.map_or(registry.families.contains_key(name), |it| *it != bounds) {
             return Err(Error::BoundsFixed(name.into()));
         }
         registry.bounds.insert(name.into(), bounds);

@@ -104,7 +104,7 @@ impl BlockCache {
     /// | series | type | meaning |
     /// |---|---|---|
     /// | `norikv_block_cache_hits` | counter | Lookups that found their block. |
-    /// | `norikv_block_cache_misses` | counter | Lookups that did not find their block. |
+    /// | `norikv_block_cache_misses` | counter | Blocks that were read from storage for the cache. Reads that do not fill the cache, such as compactions, do not count. |
     /// | `norikv_block_cache_evictions` | counter | Blocks evicted. |
     /// | `norikv_block_cache_bytes` | gauge | Bytes in the cache, including overhead. |
     /// | `norikv_block_cache_pinned_bytes` | gauge | Bytes of indexes and filters that open tables take from the budget. |
@@ -163,11 +163,8 @@ impl BlockCache {
     pub(crate) fn find(&self, key: CacheKey) -> Option<Cached> {
         let hash = key.hash();
         let found = self.shard(hash)?.read().find(key, hash);
-        if let Some(metrics) = self.metrics.get() {
-            match found {
-                Some(_) => metrics.hits.add(1),
-                None => metrics.misses.add(1),
-            }
+        if let (Some(metrics), Some(_)) = (self.metrics.get(), &found) {
+            metrics.hits.add(1);
         }
         found
     }
@@ -199,6 +196,10 @@ impl BlockCache {
 
     /// Inserts a block, unless another thread has inserted it already.
     pub(crate) fn insert(&self, key: CacheKey, cached: Cached) {
+        // Counted here, so that compactions, which do not fill the cache, do not lower the hit ratio.
+        if let Some(metrics) = self.metrics.get() {
+            metrics.misses.add(1);
+        }
         let hash = key.hash();
         if let Some(shard) = self.shard(hash) {
             self.update(shard, |shard| shard.insert(key, hash, cached));

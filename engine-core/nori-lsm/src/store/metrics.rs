@@ -29,7 +29,7 @@ impl Lsm {
     /// | `norikv_flush_written_bytes`, `norikv_compaction_written_bytes` | counter | Bytes that they wrote. |
     /// | `norikv_table_bytes` | gauge | Size of the live tables and value files. Add `norikv_log_stored_bytes` for the size on disk. |
     /// | `norikv_job_failures` | counter | Background jobs that failed. |
-    /// | `norikv_store_corruptions` | counter | Corrupt files that a job, the scrub or a repair found. A read reports corruption only to its caller. |
+    /// | `norikv_store_corruptions` | counter | Corrupt files that a job, the scrub, [`verify`](Self::verify) or a repair found. A read, a checkpoint or a backup reports corruption only to its caller. |
     ///
     /// The cache adds the series of [`BlockCache::set_meter`](nori_sstable::BlockCache::set_meter).
     /// A writable store's own log adds those of [`Wal::set_meter`](nori_wal::Wal::set_meter),
@@ -41,8 +41,8 @@ impl Lsm {
     /// do nothing.
     ///
     /// # Errors
-    /// Returns an error if `meter` has a different metric with one of these names. The store keeps
-    /// working, but some or all of its series are not recorded.
+    /// Returns an error if `meter` has a different metric with one of these names. The store then
+    /// continues without a meter.
     pub fn set_meter(&self, meter: &Meter) -> Result<(), nori_observe::Error> {
         let engine = &self.engine;
         let mut recorder = engine.context.observer.recorder.lock();
@@ -50,10 +50,13 @@ impl Lsm {
             return Ok(());
         }
         let metrics = Arc::new(Metrics::register(meter, &engine.scheduler)?);
-        engine.tree.cache.set_meter(meter)?;
+        // The log and the cache keep their first meter, so neither may take one that the other
+        // rejects. A spare cache finds the conflicts first.
+        nori_sstable::BlockCache::new(0).set_meter(meter)?;
         if let Some(log) = engine.writer.log() {
             log.set_meter(meter)?;
         }
+        engine.tree.cache.set_meter(meter)?;
         *recorder = Some(Arc::<Metrics>::clone(&metrics));
         drop(recorder);
         metrics.update_gauges();

@@ -11,6 +11,7 @@ use nori_sstable::{BlockCache, Table, TableMeta, ValueFile, ValueFileMeta, Value
 use nori_wal::{Lsn, Wal};
 
 use crate::base::finding::Finding;
+use crate::base::observer::Observation;
 use crate::store::transfer::Progress;
 use crate::tree::manifest;
 use crate::tree::table_file;
@@ -78,6 +79,9 @@ impl Lsm {
                 }
             }
             verification.verified.objects += wal.segments().len() as u64;
+        }
+        for finding in &verification.verified.findings {
+            (engine.context.observer).observe(Observation::Corrupt(&finding.error));
         }
         Ok(verification.verified)
     }

@@ -172,6 +172,34 @@ fn conflicting_metric_is_an_error() {
 }
 
 #[test]
+fn second_meter_gets_all_series_after_the_first_was_rejected() {
+    for name in ["norikv_block_cache_hits", "norikv_log_batch"] {
+        let lsm = open(&mem(), small(Log::Inside), 1).unwrap();
+        let (conflicting, meter) = (Meter::new(), Meter::new());
+        conflicting.gauge(name, "Mine.", &[]).unwrap();
+        lsm.set_meter(&conflicting).unwrap_err();
+        lsm.set_meter(&meter).unwrap();
+        fill(&lsm);
+        lsm.flush().unwrap();
+        lsm.get(&0_u32.to_be_bytes()).unwrap().unwrap();
+        assert!(read(&meter, "norikv_block_cache_bytes") > 0, "{name}");
+        assert!(read(&meter, "norikv_log_written_bytes") > 0, "{name}");
+    }
+}
+
+#[test]
+fn compactions_cause_no_cache_misses() {
+    let (lsm, meter) = (open(&mem(), small(Log::Inside), 1).unwrap(), Meter::new());
+    lsm.set_meter(&meter).unwrap();
+    fill(&lsm);
+    lsm.compact_range(b"", None).unwrap();
+    assert!(read(&meter, "norikv_compactions") > 0);
+    assert_eq!(read(&meter, "norikv_block_cache_misses"), 0);
+    lsm.get(&0_u32.to_be_bytes()).unwrap().unwrap();
+    assert!(read(&meter, "norikv_block_cache_misses") > 0);
+}
+
+#[test]
 fn meter_does_not_change_what_is_stored() {
     let [plain, metered] = [None, Some(Meter::new())].map(|meter| {
         let (sim, store) = disk();
@@ -203,9 +231,10 @@ fn corrupt_table_counts_once_whoever_finds_it() {
         fresh_runs_max: 9,
         ..small(Log::External)
     };
-    let finders: [fn(&Lsm); 3] = [
+    let finders: [fn(&Lsm); 4] = [
         |lsm| assert!(lsm.compact_range(b"", None).is_err()),
         |lsm| lsm.find_all_damage().unwrap(),
+        |lsm| assert!(!lsm.verify(&mut |_| {}).unwrap().findings.is_empty()),
         |lsm| {
             while lsm.scrubbed().findings.is_empty() {
                 lsm.next_job().unwrap().step(1 << 20).unwrap();

@@ -61,6 +61,8 @@ fn invalid_bounds_are_rejected() {
 fn bounds_cannot_change_once_the_name_is_registered() {
     let meter = Meter::new();
     meter.set_bounds("chosen", &[1.0]).unwrap();
+    let labelled = meter.with_labels(&[("store", "other")]).unwrap();
+    assert!(labelled.set_bounds("chosen", &[2.0]).is_err());
     for name in ["chosen", "default"] {
         meter.histogram(name, "", &[]).unwrap();
         assert_eq!(

@@ -30,7 +30,7 @@ impl Metrics {
             )?,
             misses: counter(
                 "norikv_block_cache_misses",
-                "Block cache lookups that did not find their block.",
+                "Blocks that were read from storage for the block cache.",
             )?,
             evictions: counter(
                 "norikv_block_cache_evictions",
