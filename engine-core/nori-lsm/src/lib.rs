@@ -160,6 +160,8 @@
 //! - **Metrics.** [`Lsm::set_meter`] records sync latency, stalls, compaction debt, disk usage and
 //!   cache hits. With the feature `tracing`, recoveries, corruption, failed jobs and stalls are
 //!   also reported as `tracing` events with the target `nori_lsm`.
+//! - **Async code.** Calls block, so on tokio run them in `spawn_blocking`. The manual has a
+//!   [recipe].
 //! - **Snapshots** pin the tables that they read. The space is reclaimed once the snapshot is
 //!   dropped.
 //! - **Corruption.** A table or manifest that is missing or fails its checksums causes
@@ -172,7 +174,7 @@
 //! - A *memtable* buffers recent writes in memory. When it is full, it is *rotated*: a new memtable
 //!   takes its place, and it waits to be *flushed* to immutable, sorted *tables*.
 //! - A *sorted run* is a sequence of non-overlapping tables in key order. Each level of the tree
-//!   consists of sorted runs. Identifiers call the runs below level 0 *lanes*.
+//!   consists of sorted runs. In the API, a *lane* is a sorted run in a level other than level 0.
 //! - *Guards* are boundary keys that divide a level into *slots*, which are compacted
 //!   independently.
 //! - The *manifest* lists the *live* tables and value files, which are those that make up the
@@ -183,6 +185,7 @@
 //!
 //! [compaction guide]: https://github.com/norikv/norikv/blob/HEAD/docs/embed/compaction.md
 //! [operations guide]: https://github.com/norikv/norikv/blob/HEAD/docs/embed/storage-operations.md
+//! [recipe]: https://github.com/norikv/norikv/blob/HEAD/docs/embed/nori-lsm.md#in-async-code
 //! [repair the store]:
 //!   https://github.com/norikv/norikv/blob/HEAD/docs/embed/storage-operations.md#repairing-a-store
 //! [The manual]: https://github.com/norikv/norikv/blob/HEAD/docs/embed/nori-lsm.md

@@ -98,7 +98,11 @@ impl Wal {
     /// Use it to resume reading after the last record that you processed.
     ///
     /// `lsn` is a record's start, as an iterator or a replay reports it. To read from the end
-    /// position that [`append`](Self::append) returns, use [`iter_from`](Self::iter_from).
+    /// position that [`append`](Self::append) returns, use [`iter_from`](Self::iter_from). That
+    /// position is the start of the next record, which this method would skip.
+    ///
+    /// The record at `lsn` must still be in the log. So pass the same `lsn` to
+    /// [`release_before`](Self::release_before), and never a later one such as the log's end.
     ///
     /// ```
     /// # use std::sync::Arc;

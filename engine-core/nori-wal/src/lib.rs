@@ -125,6 +125,7 @@
 //!   it.
 //! - **Resume reading after a record:** pass its position to [`Wal::iter_after`].
 //! - **Tail the log:** call [`Wal::iter_from`], and [`Iter::wait`] whenever the iterator ends.
+//! - **Use the log from tokio:** calls block, so run them in `spawn_blocking`.
 //! - **Compress long records:** set [`Options::compress_min`].
 //! - **Observe the log's events:** call [`Wal::drain_events`].
 //! - **Inspect a log that may be corrupt:** [`Wal::inspect`], [`Wal::verify`] and [`Wal::replay`]

@@ -11,7 +11,8 @@ use crate::Lsn;
 pub struct Options {
     /// The full size of a segment in bytes. If commits wait for syncs and the store supports
     /// recycling, segments are preallocated. Preallocated segments start small and double up to
-    /// this size.
+    /// this size. A segment is larger if it must fit a larger batch, so for small segments also lower
+    /// `batch_bytes_max`.
     pub segment_bytes: u64,
     /// The size in bytes of the segment that is created when the log is opened. If the segment is
     /// preallocated, its size is capped at 1 MiB.

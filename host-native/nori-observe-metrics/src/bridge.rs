@@ -39,8 +39,9 @@ impl Bridge {
     ///   a timer. If no recorder is installed, these values are lost.
     ///
     /// A meter keeps only a count per bucket, so each value is published as its bucket's upper
-    /// bound. Quantiles and sums are therefore up to 25% too high. The exporter's bucket counts are
-    /// exact at the bounds that you also pass to [`Meter::set_bounds`].
+    /// bound. Quantiles and sums are therefore up to 25% too high. The exporter chooses its own
+    /// buckets, or shows summaries. For exact counts, give the same bounds to the exporter and to
+    /// [`Meter::set_bounds`].
     ///
     /// Most recorders do some work for each histogram value, so call this every few seconds.
     pub fn publish(&mut self) {

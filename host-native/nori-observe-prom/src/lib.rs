@@ -1,8 +1,7 @@
-//! Encodes a `nori-observe` meter as OpenMetrics text.
+#![doc = include_str!("../README.md")]
 //!
 //! **Invariant: the same readings give the same text, and the same metrics give the same series.**
-//! The snapshot determines the order, and bucket bounds are fixed.
-#![doc = include_str!("../README.md")]
+//! The snapshot determines the order, and bucket bounds do not depend on the values.
 
 mod exposition;
 

@@ -1,6 +1,5 @@
-//! A member list over UDP: [`nori_swim`] on tokio.
-#![forbid(unsafe_code)]
 #![doc = include_str!("../README.md")]
+#![forbid(unsafe_code)]
 
 mod agent;
 mod error;

@@ -20,7 +20,7 @@ pub struct KeyspaceOptions {
     /// The filter that compactions call for each value.
     pub compaction_filter: Option<Arc<dyn CompactionFilter>>,
     /// The time to live of values that are written without an explicit expiry time. It does not
-    /// affect existing values.
+    /// affect existing values. With less than 1 ms, every new value expires at once.
     ///
     /// This option is not stored, so pass it each time you open the store, or call
     /// [`Keyspace::store_ttl`](crate::Keyspace::store_ttl). `Some` overrides a stored TTL, and

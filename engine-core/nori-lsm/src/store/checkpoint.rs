@@ -23,8 +23,9 @@ impl Lsm {
     /// is a separate store that contains all writes made before the call.
     ///
     /// If both directories are on the same file system, tables are hard-linked and use no
-    /// additional space. Otherwise they are copied and verified. This also works on a read-only
-    /// store, provided that it was [flushed](Self::flush) before it was closed.
+    /// additional space. Linked tables are not verified, so the checkpoint shares any corruption.
+    /// Otherwise the tables are copied and verified. This also works on a read-only store, provided
+    /// that it was [flushed](Self::flush) before it was closed.
     ///
     /// Returns the sequence number of the last write in the checkpoint.
     ///

@@ -104,7 +104,8 @@ macro_rules! keyspace_methods {
 
         /// Like [`compare_and_set`](Self::compare_and_set) for an existing key, but the new value
         /// keeps the key's [expiry time](Self::get_with_expiry). If the key has none, the new value
-        /// does not expire, even in a keyspace with a time to live.
+        /// does not expire, even in a keyspace with a time to live. That includes a key whose last
+        /// write was a merge operand.
         ///
         /// # Errors
         /// Same as [`compare_and_set`](Self::compare_and_set). A key that has expired causes
@@ -234,7 +235,8 @@ macro_rules! keyspace_methods {
         /// earlier ones ignore it, and remove it if they open the store for writing.
         ///
         /// `ttl` is rounded down to milliseconds. A change rewrites the manifest. Storing the same
-        /// TTL again writes nothing, so you can call this at every start.
+        /// TTL again writes nothing, so you can call this at every start. The expiry time takes 8
+        /// bytes of the maximum value size.
         ///
         /// # Errors
         /// [`Error::TtlTooShort`], [`Error::KeyspaceDropped`], [`Error::ReadOnly`], or any error

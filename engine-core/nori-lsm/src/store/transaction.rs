@@ -110,8 +110,9 @@ impl Transaction {
     /// Like [`get`](Self::get), but also returns the key's expiry time, as [`Lsm::get_with_expiry`]
     /// does.
     ///
-    /// A TTL starts at the commit, so the time is provisional for the transaction's own writes. A
-    /// keyspace's TTL is not included, and an explicit TTL counts from the transaction's start.
+    /// A TTL starts at the commit, so the time is provisional for the transaction's own writes. For
+    /// a plain put it is `None`, even if the keyspace's TTL will apply. For a put with a TTL it
+    /// counts from the transaction's start.
     ///
     /// # Errors
     /// Same as [`Lsm::get`].
