@@ -116,7 +116,8 @@ impl Meter {
         let bounds = Bounds::new(bounds).ok_or_else(|| Error::InvalidBounds(name.into()))?;
         let mut registry = self.registry.lock();
         let chosen = registry.bounds.get(name);
-        if chosen.map_or(registry.families.contains_key(name), |it| *it != bounds) {
+        let is_fixed = chosen.is_some() || registry.families.contains_key(name);
+        if is_fixed && chosen != Some(&bounds) {
             return Err(Error::BoundsFixed(name.into()));
         }
         registry.bounds.insert(name.into(), bounds);
