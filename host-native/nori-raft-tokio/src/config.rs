@@ -86,6 +86,9 @@ impl Config {
     /// Records the series of the member and of its log in `meter`. Use [`Meter::with_labels`] to tell
     /// several members or logs in one process apart. A restarted member continues its series. If one
     /// conflicts with a series of the application, the start fails with `Invalid`.
+    ///
+    /// [The manual](https://github.com/norikv/norikv/blob/HEAD/docs/embed/nori-raft.md#metrics) lists
+    /// the series. The store of the `lsm` module has a `set_meter` of its own.
     pub fn set_meter(&mut self, meter: &Meter) {
         self.meter = Some(Arc::new(AssertUnwindSafe(meter.clone())));
     }

@@ -79,7 +79,10 @@ pub(crate) fn open(config: &Config, machine: &mut impl Machine) -> Result<Stored
             let header = machine.recover(dir)?;
             let members = header.roster.configuration.clone();
             let raft = nori_raft_wal::restore(&log, GROUP, header.last.version(), members)
-                .map_err(failed)?;
+                .map_err(|error| match header.last.index.0 {
+                    0 => Error::io(dir, format!("{error}. {NO_CHECKPOINT}")),
+                    _ => failed(error),
+                })?;
             // An entry is applied only once it is durable here, so this log is an old copy.
             let log_end = raft.entries.last().map_or(raft.applied, |last| last.index);
             if machine.stored_index() > log_end {
@@ -121,3 +124,5 @@ fn check_unused(dir: &Path) -> Result<(), Error> {
 /// The only group in the log.
 pub(crate) const GROUP: GroupId = GroupId(0);
 const LOG: &str = "raft-log";
+const NO_CHECKPOINT: &str = "There is no file `snapshot` or `checkpoint`; if one was deleted, put it \
+                             back or replace the member";

@@ -190,7 +190,7 @@ impl<R> Driver<R> {
             self.follow_roster();
         }
         self.caught_up_index = self.raft.commit_index();
-        (self.metrics).refresh(&self.raft.status(), &self.peers.roster);
+        self.metrics.refresh(&self.raft);
     }
 
     /// On the leader, the members that respond and have caught up, including itself.
@@ -324,6 +324,7 @@ impl<R> Driver<R> {
                 self.note_break(peer);
                 self.input(Input::Unreachable(peer));
             }
+            Arrival::DiskFailed(reason) => return Err(reason),
             Arrival::OtherDirectory => return Err(Error::lost_state(self.config.id)),
         }
         Ok(())
@@ -411,7 +412,7 @@ impl<R> Driver<R> {
     /// Releases the log up to `index`, unless a peer that gets a snapshot needs it afterwards.
     fn release_log(&mut self, index: LogIndex) {
         let (peers, now) = (self.raft.status().peers, self.now());
-        if self.transfers.is_empty() && self.retention.may_release(index, &peers, now) {
+        if self.retention.may_release(index, &peers, now) {
             self.input(Input::Compact(index));
             _ = self.log.send(LogTask::Release(index));
         }

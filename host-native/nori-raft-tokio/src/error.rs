@@ -30,7 +30,7 @@ pub enum ErrorKind {
     /// The member was removed from its group. Its directory can be deleted.
     Removed,
     /// The directory was emptied, lacks log files, or is an old copy. Replace the member under a
-    /// new id.
+    /// new id. An old copy is not always detected, so never restore a single member from a backup.
     LostState,
     /// The directory or a peer belongs to somebody else. Correct the settings.
     Foreign,

@@ -31,7 +31,8 @@ pub trait Command: Serialize + DeserializeOwned + 'static {
     /// and on what it reads.
     ///
     /// # Errors
-    /// Pass on only the errors of `keys`. They stop this member.
+    /// Pass on only the errors of `keys`. Unless the command has exceeded a limit, an error stops this
+    /// member.
     fn apply(self, keys: &mut Keys) -> Result<Self::Response, Error>;
 }
 
@@ -81,6 +82,12 @@ impl<C: Command> Store<C> {
         }
         let log = Log::External;
         let lsm = Lsm::open(&path, Options { log, ..options }).map_err(io::Error::other)?;
+        if lsm.stored_ttl().is_some() {
+            return Err(invalid(
+                "the store has a stored TTL, which would make the members differ; if values were \
+                 written since it was stored, replace this member",
+            ));
+        }
         let first = lsm.range(..).next().transpose().map_err(io::Error::other)?;
         if first.is_some_and(|(key, _)| key != POSITION_KEY) {
             return Err(invalid(
@@ -109,7 +116,8 @@ impl<C: Command> Store<C> {
     }
 
     /// The keys at or after `from` with their values, in order. Later commands do not change what
-    /// the iterator returns, so it can be used after [`Member::read`](crate::Member::read).
+    /// the iterator returns, so it can be used after [`Member::read`](crate::Member::read). Drop it
+    /// before you open the store again, because it keeps the directory locked.
     pub fn scan(
         &self,
         from: &[u8],
@@ -170,18 +178,24 @@ impl Keys {
     /// The value of `key`, including this command's own writes.
     ///
     /// # Errors
-    /// If the store cannot be read.
+    /// If the store cannot be read, or if an earlier write of this command exceeded a limit. Pass the
+    /// error on; in the second case it rejects the command, and the member keeps running.
     pub fn get(&mut self, key: &[u8]) -> Result<Option<Bytes>, Error> {
+        self.check_writes()?;
         self.0.get(&stored_key(key))
     }
 
     /// The keys at or after `from` with their values, in order, including this command's own writes
-    /// so far.
+    /// so far. The errors are those of [`get`](Self::get).
     pub fn scan(
         &mut self,
         from: &[u8],
     ) -> impl Iterator<Item = Result<(Bytes, Bytes), Error>> + use<> {
-        self.0.range(stored_key(from)..).map(user_entry)
+        let rejection = self.check_writes().err();
+        let entries = rejection
+            .is_none()
+            .then(|| self.0.range(stored_key(from)..));
+        (rejection.map(Err).into_iter()).chain(entries.into_iter().flatten().map(user_entry))
     }
 
     /// Sets `key` to `value`.
@@ -197,6 +211,12 @@ impl Keys {
     /// Removes the keys at or after `start` and before `end`, at the cost of one write.
     pub fn delete_range(&mut self, start: &[u8], end: &[u8]) {
         self.0.delete_range(&stored_key(start), &stored_key(end));
+    }
+
+    /// After a rejected write the transaction ignores all writes. A command that read on would miss
+    /// its own writes, and might panic or loop on every member.
+    fn check_writes(&self) -> Result<(), Error> {
+        self.0.refusal().cloned().map_or(Ok(()), Err)
     }
 }
 

@@ -1,9 +1,7 @@
 //! The series of a member (`docs/embed/nori-raft.md`).
 
 use nori_observe::{Counter, Error, Gauge, Meter};
-use nori_raft::{Event, LogIndex, Role};
-
-use crate::roster::Roster;
+use nori_raft::{Event, LogIndex, PeerState, PeerStatus, Raft, Role};
 
 pub(crate) struct Metrics {
     /// The series that the NoriKV server has too.
@@ -78,17 +76,30 @@ impl Metrics {
         }
     }
 
-    pub(crate) fn refresh(&self, status: &nori_raft::Status, roster: &Roster) {
+    pub(crate) fn refresh(&self, raft: &Raft) {
+        let status = raft.status();
         let set = |gauge: &Gauge, value: u64| gauge.set(value.try_into().unwrap_or(i64::MAX));
         let lag = |index: LogIndex| status.commit_index.0.saturating_sub(index.0);
-        let lags = status.peers.iter().map(|peer| lag(peer.match_index));
+        let lags = status.peers.iter().map(|peer| lag(held_index(peer)));
         set(&self.replication_lag, lags.max().unwrap_or(0));
         set(&self.apply_lag, lag(status.applied_index));
         set(&self.term, status.term.0);
-        set(&self.voters, roster.voters().len() as u64);
-        set(&self.learners, roster.learners().len() as u64);
+        // The roster would be empty after a restart, until the first entry is applied again.
+        if let Some(members) = raft.configuration() {
+            set(&self.voters, members.voters().len() as u64);
+            set(&self.learners, members.learners().len() as u64);
+        }
         self.has_leader.set(status.leader.is_some().into());
         (self.common.groups_led).set((status.role == Role::Leader).into());
+    }
+}
+
+/// The last entry that `peer` holds. A new leader does not know that of a peer that is down, so it
+/// counts only the entries that the peer certainly lacks.
+fn held_index(peer: &PeerStatus) -> LogIndex {
+    match (peer.state, peer.match_index) {
+        (PeerState::Probe, LogIndex(0)) => peer.next_index.prev(),
+        (_, index) => index,
     }
 }
 

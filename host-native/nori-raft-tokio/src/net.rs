@@ -11,6 +11,7 @@ pub(crate) mod wire;
 
 use nori_raft::{NodeId, SnapshotMeta, Term};
 
+use crate::Error;
 use crate::disk::snapshot::Incoming;
 use crate::roster::Peer;
 
@@ -32,4 +33,6 @@ pub(crate) enum Arrival {
     Unreachable(NodeId),
     /// The group knows another directory under this member's id.
     OtherDirectory,
+    /// A snapshot cannot be stored.
+    DiskFailed(Error),
 }

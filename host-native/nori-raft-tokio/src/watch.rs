@@ -23,6 +23,9 @@ impl Watch {
     /// returns the member's status. The first call returns once the member knows its group. A caller
     /// that is slow skips to the latest status. The call is cancel safe.
     ///
+    /// The members are those of the last applied entry. After a start they may be old, or none at all,
+    /// until a leader is elected.
+    ///
     /// A member that is cut off may believe for up to two election timeouts that it still leads, so
     /// two members can report themselves as the leader at once, in different terms.
     ///

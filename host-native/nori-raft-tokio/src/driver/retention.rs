@@ -22,7 +22,8 @@ pub(super) struct Retention {
 
 impl Retention {
     pub(super) fn needs_snapshot(&mut self, peer: NodeId) {
-        self.held_bytes.insert(peer, 0);
+        // A transfer that is repeated gets no new budget.
+        self.held_bytes.entry(peer).or_default();
     }
 
     pub(super) const fn exported(&mut self, bytes: u64) {
@@ -68,6 +69,7 @@ fn log_is_kept_until_the_peer_catches_up_falls_silent_or_costs_too_much() {
         let mut retention = Retention::default();
         retention.needs_snapshot(peer.id);
         retention.appended(bytes);
+        retention.needs_snapshot(peer.id);
         retention.may_release(LogIndex(10), &[peer], Mono::ZERO + silence)
     };
     assert!(!may_release(9, Duration::ZERO, HELD_BYTES_MAX));

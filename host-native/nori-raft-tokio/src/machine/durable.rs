@@ -65,8 +65,8 @@ impl<M: DurableStateMachine> Machine for Durable<M> {
         match self.state.position().map_err(failed("position"))? {
             Some(position) if Some(position.directory) != directory => {
                 let detail = format!(
-                    "the state belongs to another member's directory than {}; use the directory \
-                     that it was created with, or an empty state",
+                    "the state was created with another member's directory than {}; start each \
+                     member with its own state, and a new member with an empty one",
                     dir.display()
                 );
                 return Err(Error::new(ErrorKind::Foreign, detail));

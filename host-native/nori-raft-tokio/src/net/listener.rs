@@ -1,21 +1,23 @@
 //! Accepts connections, and admits those of this group.
 
+use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, BufReader};
 use tokio::sync::{Semaphore, mpsc, watch};
-use tokio::task::JoinSet;
+use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep};
 
+use super::Arrival;
 use super::network::{Acceptor, Handshake};
+use super::transfer::{self, Failure};
 use super::wire::{self, Admission, Frame, Hello, Introduction, Route};
-use super::{Arrival, transfer};
-use crate::Config;
 use crate::disk::identity::Identity;
 use crate::disk::snapshot::Incoming;
+use crate::{Config, Error};
 
 pub(crate) struct Listener {
     config: Config,
@@ -23,6 +25,9 @@ pub(crate) struct Listener {
     inbox: mpsc::Sender<Arrival>,
     snapshot_turn: Arc<Semaphore>,
 }
+
+/// A connection holds this until it has completed its handshake and sent its hello.
+struct Greeting;
 
 impl Listener {
     pub(crate) fn new(
@@ -44,18 +49,29 @@ impl Listener {
         connections: &mut JoinSet<()>,
     ) -> Infallible {
         let this = Arc::new(self);
+        // The connections that have yet to send their hello, oldest first.
+        let mut greeting = VecDeque::<(AbortHandle, Weak<Greeting>)>::new();
         loop {
             let accepted = acceptor.accept().await;
             while connections.try_join_next().is_some() {}
+            greeting.retain(|(_, token)| token.strong_count() > 0);
             match accepted {
-                Ok(_) if connections.len() >= CONNECTIONS_MAX => {}
+                Ok(_) if connections.len() >= CONNECTIONS_MAX + GREETING_MAX => {}
                 Ok(handshake) => {
-                    let this = Arc::clone(&this);
-                    connections.spawn(async move {
-                        if let Err(error) = this.serve(handshake).await {
+                    // Silent callers displace each other, so they cannot lock a member out.
+                    if greeting.len() >= GREETING_MAX
+                        && let Some((oldest, _)) = greeting.pop_front()
+                    {
+                        oldest.abort();
+                    }
+                    let (this, token) = (Arc::clone(&this), Arc::new(Greeting));
+                    let watched = Arc::downgrade(&token);
+                    let task = connections.spawn(async move {
+                        if let Err(error) = this.serve(handshake, token).await {
                             tracing::debug!(%error, "connection closed");
                         }
                     });
+                    greeting.push_back((task, watched));
                 }
                 Err(error) => {
                     tracing::warn!(%error, "cannot accept a connection");
@@ -65,9 +81,10 @@ impl Listener {
         }
     }
 
-    async fn serve(&self, handshake: Handshake) -> io::Result<()> {
+    async fn serve(&self, handshake: Handshake, token: Arc<Greeting>) -> io::Result<()> {
         let mut stream = wire::in_time(handshake).await?;
         let hello = wire::in_time(wire::read_hello(&mut stream)).await?;
+        drop(token);
         let identity = self.identity.borrow().clone();
         let (Hello::Frames(route) | Hello::Snapshot { route, .. }) = &hello else {
             let planned = self.config.founders().to_vec();
@@ -111,9 +128,20 @@ impl Listener {
         if let Hello::Snapshot { term, bytes, .. } = *hello {
             let turn = Arc::clone(&self.snapshot_turn).acquire_owned().await;
             let file = Incoming::new(&self.config.dir, turn.map_err(io::Error::other)?);
-            let received = transfer::receive(reader, bytes, &file.path).await;
-            let snapshot = received
-                .inspect_err(|error| tracing::warn!(%error, "cannot receive a snapshot"))?;
+            let snapshot = match transfer::receive(reader, bytes, &file.path).await {
+                Ok(snapshot) => snapshot,
+                Err(Failure::Transfer(error)) => {
+                    tracing::warn!(%error, "cannot receive a snapshot");
+                    return Err(error);
+                }
+                Err(Failure::Disk(error)) => {
+                    let reason = Error::io(&file.path, &error);
+                    return self
+                        .deliver(Arrival::DiskFailed(reason))
+                        .await
+                        .and(Err(error));
+                }
+            };
             return self
                 .deliver(Arrival::Snapshot {
                     from,
@@ -158,3 +186,4 @@ async fn keep_alive(to: &mut (impl AsyncWrite + Unpin)) -> io::Error {
 }
 
 const CONNECTIONS_MAX: usize = 128;
+const GREETING_MAX: usize = 64;

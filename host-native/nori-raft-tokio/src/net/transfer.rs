@@ -50,24 +50,36 @@ async fn stream(network: &Network, route: Route, term: Term, mut file: File) -> 
     Ok(())
 }
 
+/// Why a snapshot was not received.
+pub(super) enum Failure {
+    /// The connection broke, or the bytes were corrupt. The leader tries again.
+    Transfer(io::Error),
+    /// This member cannot store it, so every later attempt would fail too.
+    Disk(io::Error),
+}
+
 /// Stores `bytes` bytes durably at `path`, and returns the position of the snapshot in them.
 pub(super) async fn receive(
     from: impl AsyncRead + Unpin,
     bytes: u64,
     path: &Path,
-) -> io::Result<SnapshotMeta> {
-    let (mut from, mut file) = (from.take(bytes), File::create(path).await?);
+) -> Result<SnapshotMeta, Failure> {
+    let mut from = from.take(bytes);
+    let mut file = File::create(path).await.map_err(Failure::Disk)?;
     let mut chunk = Vec::with_capacity(CHUNK_BYTES);
     while from.limit() > 0 {
-        if wire::in_time(from.read_buf(&mut chunk)).await? == 0 {
-            return Err(io::ErrorKind::UnexpectedEof.into());
+        let read = wire::in_time(from.read_buf(&mut chunk)).await;
+        if read.map_err(Failure::Transfer)? == 0 {
+            return Err(Failure::Transfer(io::ErrorKind::UnexpectedEof.into()));
         }
-        file.write_all(&chunk).await?;
+        file.write_all(&chunk).await.map_err(Failure::Disk)?;
         chunk.clear();
     }
-    file.flush().await?;
-    file.sync_all().await?;
-    Ok(verify(File::open(path).await?.into_std().await).await?.1)
+    file.flush().await.map_err(Failure::Disk)?;
+    file.sync_all().await.map_err(Failure::Disk)?;
+    let file = File::open(path).await.map_err(Failure::Disk)?;
+    let verified = verify(file.into_std().await).await;
+    Ok(verified.map_err(Failure::Transfer)?.1)
 }
 
 async fn verify(file: std::fs::File) -> io::Result<(File, SnapshotMeta)> {

@@ -66,3 +66,17 @@ async fn a_proposal_on_a_broken_connection_does_not_wait_for_its_timeout() {
     follower.propose("b".into()).await.unwrap();
     assert_eq!(text(follower).await, "ab");
 }
+
+#[tokio::test]
+async fn silent_callers_do_not_lock_a_member_out() {
+    let group = Group::new(1);
+    let _member = group.found(|_| {}).await;
+    let mut silent = Vec::new();
+    for _ in 0..200 {
+        silent.push(TcpStream::connect(&group.addresses[0]).await.unwrap());
+    }
+    // The hello that asks for an introduction. A connection without a place would be closed.
+    let mut caller = TcpStream::connect(&group.addresses[0]).await.unwrap();
+    caller.write_all(b"NORIRFN1\x01\0\0\0\0").await.unwrap();
+    assert!(caller.read_u32_le().await.unwrap() > 0);
+}

@@ -226,3 +226,24 @@ async fn interrupted_restore_is_repeated_and_the_membership_survives() {
     }
     assert_eq!(joiner_disk.with(|files| files.restores), restores);
 }
+
+#[tokio::test]
+async fn member_that_cannot_store_a_snapshot_stops() {
+    let group = Group::new(1);
+    let leader = start(group.config(0), &aged(&group).await).await.unwrap();
+    let joiner = start(group.config(1), &Disk::default()).await.unwrap();
+    std::fs::create_dir(group.dir(1).join("snapshot.incoming")).unwrap();
+    tokio::select! {
+        added = leader.add_member(&group.addresses[1]) => panic!("{added:?}"),
+        reason = joiner.stopped() => assert_eq!(reason.kind, ErrorKind::Io, "{reason}"),
+    }
+}
+
+#[tokio::test]
+async fn missing_checkpoint_is_named() {
+    let group = Group::new(1);
+    let disk = aged(&group).await;
+    std::fs::remove_file(group.dir(0).join("checkpoint")).unwrap();
+    let error = start(group.config(0), &disk).await.unwrap_err();
+    assert!(error.to_string().contains("`checkpoint`"), "{error}");
+}

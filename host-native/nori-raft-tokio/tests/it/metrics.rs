@@ -13,7 +13,7 @@ use std::time::Duration;
 use nori_raft_tokio::nori_observe::{Meter, Value};
 use nori_raft_tokio::{ErrorKind, Member};
 
-use crate::group::{FORK, Group, TIMEOUT, Text, leader, start};
+use crate::group::{FORK, Group, TIMEOUT, Text, leader, start, stop};
 
 async fn start_metered(group: &Group, at: usize, meter: &Meter) -> Member<Text> {
     let mut config = group.config(at);
@@ -76,6 +76,31 @@ async fn series_show_the_leader_and_a_member_that_lags() {
     let before = value(&meter, "norikv_applied", lagging);
     let _restarted = start_metered(&group, lagging, &meter).await;
     eventually(|| lag() == 0 && value(&meter, "norikv_applied", lagging) >= before + 10).await;
+}
+
+#[tokio::test]
+async fn gauges_stay_true_after_a_restart_and_a_failover() {
+    let (group, meter) = (Group::new(3), Meter::new());
+    let members = group.found(|_| {}).await;
+    for _ in 0..100 {
+        members[0].propose("x".into()).await.unwrap();
+    }
+    stop(&members).await;
+    let first = start_metered(&group, 0, &meter).await;
+    // The series of the learners comes first.
+    let voters = || {
+        let mut samples = meter.snapshot();
+        samples.retain(|sample| sample.name() == "norikv_raft_members");
+        samples[1].value().clone()
+    };
+    eventually(|| voters() == Value::Gauge(3)).await;
+
+    // The new leader never hears from the third member, which lacks only the entries of new terms.
+    let _second = start_metered(&group, 1, &meter).await;
+    let head = leader(&first).await;
+    let lag = || value(&meter, "norikv_raft_replication_lag_entries", head);
+    eventually(|| lag() > 0).await;
+    assert!(lag() < 100, "{}", lag());
 }
 
 #[tokio::test]

@@ -5,6 +5,7 @@
 mod durability;
 
 use std::io::ErrorKind::InvalidInput;
+use std::time::Duration;
 
 use nori_lsm::{KeyspaceOptions, Log, Lsm};
 use nori_raft_tokio::lsm::{Bytes, Command, Error, Keys, Options, Store};
@@ -16,7 +17,7 @@ use crate::group::{FORK, Group};
 
 #[derive(Debug, Serialize, Deserialize)]
 enum Change {
-    /// Sets each key to itself, after it has read it.
+    /// Sets each key to itself, and reads it back.
     Put(Vec<Vec<u8>>),
     DeleteRange(Vec<u8>, Vec<u8>),
 }
@@ -29,9 +30,9 @@ impl Command for Change {
         match self {
             Self::Put(list) => {
                 for key in list {
-                    keys.get(&key)?;
-                    keys.scan(&key).next().transpose()?;
                     keys.put(&key, &key);
+                    let first = keys.scan(&key).next().expect("it was written");
+                    assert_eq!(keys.get(&key)?.expect("it was written"), first?.1);
                 }
             }
             Self::DeleteRange(start, end) => keys.delete_range(&start, &end),
@@ -139,6 +140,13 @@ fn options_and_data_that_would_make_members_differ_are_rejected() {
     let _no_fork = FORK.blocking_read();
     let log = Log::External;
     let lsm = Lsm::open(dir.path(), Options { log, ..default() }).unwrap();
+    lsm.store_ttl(Some(Duration::from_secs(1))).unwrap();
+    lsm.close().unwrap();
+    assert_eq!(open(default()), InvalidInput);
+
+    let log = Log::External;
+    let lsm = Lsm::open(dir.path(), Options { log, ..default() }).unwrap();
+    lsm.store_ttl(None).unwrap();
     lsm.put(b"key", b"value").unwrap();
     lsm.flush().unwrap();
     lsm.close().unwrap();
