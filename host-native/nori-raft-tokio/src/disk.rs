@@ -78,7 +78,7 @@ pub(crate) fn open(config: &Config, machine: &mut impl Machine) -> Result<Stored
             snapshot::delete_unfinished(dir);
             let header = machine.recover(dir)?;
             let members = header.roster.configuration.clone();
-            let raft = nori_raft_wal::restore(&log, GROUP, header.last.version(), members)
+            let mut raft = nori_raft_wal::restore(&log, GROUP, header.last.version(), members)
                 .map_err(|error| match header.last.index.0 {
                     0 => Error::io(dir, format!("{error}. {NO_CHECKPOINT}")),
                     _ => failed(error),
@@ -88,6 +88,10 @@ pub(crate) fn open(config: &Config, machine: &mut impl Machine) -> Result<Stored
             if machine.stored_index() > log_end {
                 return Err(Error::lost_state(config.id));
             }
+            // The log's commit index may lag. Without this, the roster could not catch up with the
+            // state until a majority commits, and that majority may be waiting for a snapshot.
+            let committed = &mut raft.hard_state.commit_index;
+            *committed = machine.stored_index().max(*committed);
             (identity, raft, header)
         }
     };

@@ -9,13 +9,15 @@ use norikv_types::Prng;
 use tempfile::TempDir;
 
 use super::member::{Order, Report, Setup, VALUE_BYTES, WRITERS};
-use super::process::{Ledger, Process, TIMEOUT};
+use super::process::{Ledger, Process};
 use super::{Result, link};
 
 pub(crate) struct Settings {
     pub(crate) megabytes: u64,
     pub(crate) rounds: u64,
     pub(crate) link_mbit: Option<u64>,
+    /// A step that takes longer fails the run.
+    pub(crate) timeout: Duration,
     /// Make this executable run a member.
     pub(crate) member_arguments: &'static [&'static str],
 }
@@ -119,7 +121,7 @@ impl<'a> Group<'a> {
             acknowledged(&self.ledger.borrow()) + 1 + self.prng.below(self.values.min(999));
         let mut ledger = self.ledger.subscribe();
         let progress = ledger.wait_for(|ledger| acknowledged(ledger) >= wanted);
-        tokio::time::timeout(TIMEOUT, progress).await??;
+        tokio::time::timeout(self.settings.timeout, progress).await??;
         let mask = 1 + self.prng.below(7);
         let victims = || (1..=3).filter(|id| mask >> (id - 1) & 1 == 1);
         for id in victims() {
@@ -207,6 +209,7 @@ impl<'a> Group<'a> {
             listen: self.listen[usize::try_from(id)? - 1].clone(),
             // The default, unless the data is so small that the log would never be released.
             checkpoint_bytes: (self.settings.megabytes * 1_000_000 / 3).min(16 << 20),
+            timeout: self.settings.timeout,
         };
         let process = Process::start(&setup, self.settings.member_arguments, self.ledger.clone())?;
         self.processes.insert(id, process);

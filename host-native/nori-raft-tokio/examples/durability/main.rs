@@ -15,6 +15,7 @@ pub(crate) mod member;
 mod process;
 
 use std::env;
+use std::time::Duration;
 
 pub(crate) type Result<T> = std::result::Result<T, Box<dyn std::error::Error + Send + Sync>>;
 
@@ -33,6 +34,7 @@ fn main() -> Result<()> {
         megabytes,
         rounds,
         link_mbit,
+        timeout: Duration::from_mins(20),
         member_arguments: &[],
     })
 }

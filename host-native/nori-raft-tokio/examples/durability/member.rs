@@ -24,6 +24,7 @@ pub(super) struct Setup {
     pub(super) addresses: Vec<String>,
     pub(super) listen: String,
     pub(super) checkpoint_bytes: u64,
+    pub(super) timeout: Duration,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -101,7 +102,7 @@ pub(crate) async fn run() -> Result<()> {
     };
     config.listen = Some(setup.listen);
     config.snapshot_after_bytes = setup.checkpoint_bytes;
-    config.request_timeout = Duration::from_mins(10);
+    config.request_timeout = setup.timeout;
     let store = Store::open(setup.dir.join("state"), Options::default())?;
     let member = Member::start_durable(config, store).await?;
 

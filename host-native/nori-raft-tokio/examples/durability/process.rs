@@ -20,6 +20,7 @@ pub(super) struct Process {
     child: Child,
     reports: mpsc::UnboundedReceiver<Report>,
     reader: JoinHandle<()>,
+    timeout: Duration,
 }
 
 impl Process {
@@ -50,6 +51,7 @@ impl Process {
             child,
             reports,
             reader,
+            timeout: setup.timeout,
         })
     }
 
@@ -57,7 +59,7 @@ impl Process {
         let input = self.child.stdin.as_mut().ok_or("no input")?;
         let line = serde_json::to_string(&order)? + "\n";
         input.write_all(line.as_bytes()).await?;
-        match tokio::time::timeout(TIMEOUT, self.reports.recv()).await? {
+        match tokio::time::timeout(self.timeout, self.reports.recv()).await? {
             Some(Report::Failed(reason)) => Err(format!("member {}: {reason}", self.id).into()),
             Some(report) => Ok(report),
             None => Err(format!("member {} has exited", self.id).into()),
@@ -74,5 +76,3 @@ impl Process {
         }
     }
 }
-
-pub(super) const TIMEOUT: Duration = Duration::from_mins(20);

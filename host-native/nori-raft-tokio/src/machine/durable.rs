@@ -11,7 +11,7 @@
 //! 2. A checkpoint is written after a sync, and records the synced position. A state that is behind
 //!    it has lost files, and is rejected. Any other state is followed by entries of the log.
 //! 3. The roster is that of the checkpoint. The entries after it are applied again, except for the
-//!    commands that the state holds. Those are committed, so a read may see them early.
+//!    commands that the state holds. Those are committed, so this needs no leader.
 //! 4. A snapshot file is deleted only after its restore has a checkpoint. While the file exists,
 //!    every start restores it again, so a partial restore is never used.
 

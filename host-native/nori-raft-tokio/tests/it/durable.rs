@@ -247,3 +247,19 @@ async fn missing_checkpoint_is_named() {
     let error = start(group.config(0), &disk).await.unwrap_err();
     assert!(error.to_string().contains("`checkpoint`"), "{error}");
 }
+
+#[tokio::test]
+async fn restarted_leader_sends_a_snapshot_to_the_peer_that_it_needs_for_a_majority() {
+    let (group, disks) = (Group::new(3), [(); 3].map(|()| Disk::default()));
+    let start = async |at: usize| start(group.config(at), &disks[at]).await.unwrap();
+    let (first, second, third) = tokio::join!(start(0), start(1), start(2));
+    assert_holds(&third, 0).await;
+    third.shutdown().await.unwrap();
+    write(&first, 0..35).await;
+    tokio::try_join!(first.shutdown(), second.shutdown()).unwrap();
+
+    // The state of the first is ahead of its checkpoint, and nothing commits without the third.
+    let (_first, third) = tokio::join!(start(0), start(2));
+    assert_holds(&third, 35).await;
+    assert_eq!(disks[2].with(|files| files.restores), 1);
+}

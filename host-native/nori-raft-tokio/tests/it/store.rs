@@ -13,7 +13,7 @@ use nori_raft_tokio::{Durable, DurableStateMachine, Member};
 use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
-use crate::group::{FORK, Group};
+use crate::group::{FORK, Group, TIMEOUT};
 
 #[derive(Debug, Serialize, Deserialize)]
 enum Change {
@@ -163,6 +163,7 @@ fn store_loses_and_repeats_nothing_through_kills() {
         megabytes: 1,
         rounds: 6,
         link_mbit: None,
+        timeout: TIMEOUT,
         member_arguments: &["repeats_nothing_through_kills", "--quiet", "--nocapture"],
     };
     // It starts children at any time.
