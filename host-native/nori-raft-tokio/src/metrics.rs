@@ -1,7 +1,7 @@
 //! The series of a member (`docs/embed/nori-raft.md`).
 
 use nori_observe::{Counter, Error, Gauge, Meter};
-use nori_raft::{Event, LogIndex, PeerState, PeerStatus, Raft, Role};
+use nori_raft::{Event, LogIndex, PeerStatus, Raft, Role, Version};
 
 pub(crate) struct Metrics {
     /// The series that the NoriKV server has too.
@@ -15,6 +15,8 @@ pub(crate) struct Metrics {
     learners: Gauge,
     /// The commit index up to which entries have been counted.
     counted: LogIndex,
+    /// The last entry when this member first saw that it leads in that entry's term.
+    elected_at: Version,
 }
 
 impl Metrics {
@@ -49,6 +51,7 @@ impl Metrics {
             voters: members("voter")?,
             learners: members("learner")?,
             counted: commit_index,
+            elected_at: Version::default(),
         })
     }
 
@@ -76,10 +79,23 @@ impl Metrics {
         }
     }
 
-    pub(crate) fn refresh(&self, raft: &Raft) {
+    pub(crate) fn refresh(&mut self, raft: &Raft) {
         let status = raft.status();
+        if status.role == Role::Leader && self.elected_at.term < status.last.term {
+            self.elected_at = status.last;
+        }
         let set = |gauge: &Gauge, value: u64| gauge.set(value.try_into().unwrap_or(i64::MAX));
         let lag = |index: LogIndex| status.commit_index.0.saturating_sub(index.0);
+        // A new leader does not know what a voter that is down holds. It only knows what that voter
+        // has missed since the election.
+        let is_voter = |id| {
+            raft.configuration()
+                .is_some_and(|it| it.voters().contains(&id))
+        };
+        let held_index = |peer: &PeerStatus| match peer.match_index {
+            LogIndex(0) if is_voter(peer.id) => self.elected_at.index,
+            index => index,
+        };
         let lags = status.peers.iter().map(|peer| lag(held_index(peer)));
         set(&self.replication_lag, lags.max().unwrap_or(0));
         set(&self.apply_lag, lag(status.applied_index));
@@ -91,15 +107,6 @@ impl Metrics {
         }
         self.has_leader.set(status.leader.is_some().into());
         (self.common.groups_led).set((status.role == Role::Leader).into());
-    }
-}
-
-/// The last entry that `peer` holds. A new leader does not know that of a peer that is down, so it
-/// counts only the entries that the peer certainly lacks.
-fn held_index(peer: &PeerStatus) -> LogIndex {
-    match (peer.state, peer.match_index) {
-        (PeerState::Probe, LogIndex(0)) => peer.next_index.prev(),
-        (_, index) => index,
     }
 }
 

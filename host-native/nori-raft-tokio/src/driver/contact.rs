@@ -32,6 +32,11 @@ impl Contacts {
                     ..
                 },
             ) => Body::AppendReply(*reply),
+            // The peer no longer leads or follows, so its earlier messages would mislead.
+            Body::PreVote { .. } => {
+                self.last.remove(&from);
+                return;
+            }
             _ => return,
         };
         let term = message.term;

@@ -165,7 +165,9 @@ impl Listener {
             match frame {
                 Frame::Raft(_) => last_report = Instant::now(),
                 // Many small proposals delay a heartbeat's response as one large frame does.
-                _ => progress(),
+                Frame::Propose { .. } => progress(),
+                // A leader that has restarted sends these too, and must not seem to lead.
+                _ => {}
             }
             self.deliver(Arrival::Frame(from, frame)).await?;
         }

@@ -74,3 +74,17 @@ async fn watch_reports_the_membership_and_the_end_but_not_commands() {
     let end = tokio::time::timeout(TIMEOUT, end).await;
     assert_eq!(end, Ok(ErrorKind::Stopped));
 }
+
+#[tokio::test]
+async fn restarted_leader_that_refuses_proposals_is_not_taken_for_alive() {
+    let group = Group::new(3);
+    let members = group.found(|it| it.election_timeout *= 4).await;
+    let old = leader(&members[0]).await;
+    let term = members[old].status().unwrap().term;
+    members[old].shutdown().await.unwrap();
+    let restarted = group.start(old).await;
+    let [first, second] = [1, 2].map(|offset| members[(old + offset) % 3].propose("x".into()));
+    let mut watch = restarted.watch();
+    // The proposals only cause the refusals, so their outcomes do not matter.
+    _ = tokio::join!(first, second, wait_for(&mut watch, |it| it.term > term));
+}

@@ -99,6 +99,8 @@ async fn gauges_stay_true_after_a_restart_and_a_failover() {
     let _second = start_metered(&group, 1, &meter).await;
     let head = leader(&first).await;
     let lag = || value(&meter, "norikv_raft_replication_lag_entries", head);
+    eventually(|| value(&meter, "norikv_groups_led", head) == 1).await;
+    first.propose("x".into()).await.unwrap();
     eventually(|| lag() > 0).await;
     assert!(lag() < 100, "{}", lag());
 }
