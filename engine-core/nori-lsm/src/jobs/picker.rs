@@ -17,7 +17,7 @@ use norikv_types::WallMs;
 
 use crate::LEVEL_MAX;
 use crate::base::options::{Compaction as Style, Options};
-use crate::base::sort::sort_by_key;
+use crate::base::sort::{sort_by, sort_by_key};
 use crate::jobs::compaction::Compaction;
 use crate::jobs::due::{Candidate, DUE, below, level_due, level0_due};
 use crate::jobs::fifo;
@@ -514,7 +514,7 @@ fn closure(levels: &Levels, level: u8, slots: &Slots, range: &KeyRange) -> KeyRa
 /// and have no tombstone that would stay for ever because nothing lies below it.
 fn is_movable(levels: &Levels, above: &[Arc<TableFile>], output: u8, slots: &Slots) -> bool {
     let mut metas: Vec<_> = above.iter().map(|table| table.meta()).collect();
-    metas.sort_by(|a, b| a.smallest.cmp(&b.smallest));
+    sort_by(&mut metas, |a, b| a.smallest.cmp(&b.smallest));
     let disjoint = metas
         .windows(2)
         .all(|pair| pair[0].ends_before(&pair[1].smallest));

@@ -14,6 +14,7 @@ use bytes::Bytes;
 use nori_sstable::TableMeta;
 
 use crate::base::keys;
+use crate::base::sort;
 use crate::tree::levels::Levels;
 use crate::{LEVEL_COUNT, LEVEL_MAX};
 
@@ -156,7 +157,7 @@ fn split(
     if left <= 2 * slot_bytes {
         return;
     }
-    tables.sort_by(|a, b| a.smallest.cmp(&b.smallest));
+    sort::sort_by(&mut tables, |a, b| a.smallest.cmp(&b.smallest));
     let below = (level < LEVEL_MAX).then(|| levels.slots(level + 1));
     let mut part = 0;
     let mut largest: Option<&TableMeta> = None;

@@ -14,6 +14,7 @@ use bytes::Bytes;
 use nori_sstable::{RangeTombstones, SeqNo, TableMeta};
 use norikv_types::WallMs;
 
+use crate::base::sort;
 use crate::tree::cells::cells;
 use crate::tree::gaps::Gaps;
 use crate::tree::guards::{self, KeyRange, Slots};
@@ -193,7 +194,7 @@ impl Levels {
             }
             next.level0.push(Arc::new(Run::new(id, tables)));
         }
-        next.level0.sort_by_key(|run| core::cmp::Reverse(run.id));
+        sort::sort_by_key(&mut next.level0, |run| core::cmp::Reverse(run.id));
         #[cfg(feature = "mutants")]
         mutants::put_oldest_run_first(&mut next.level0);
 

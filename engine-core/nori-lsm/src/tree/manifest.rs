@@ -270,14 +270,17 @@ impl Manifest {
         if self.failed {
             return Err(Error::Failed);
         }
+        let mut ttls_ms = self.live.ttls_ms.clone();
+        ttls_ms.retain(|(keyspace, _)| *keyspace != id);
+        ttls_ms.extend(ttl_ms.map(|ttl_ms| (id, ttl_ms)));
+        ttls_ms.sort_unstable();
         // An inherited manifest may not be durable, even if it already has this TTL.
-        if self.live.ttls_ms.get(&id).copied() == ttl_ms && !self.is_inherited {
+        if ttls_ms == self.live.ttls_ms && !self.is_inherited {
             return Ok(());
         }
-        let mut live = self.live.clone();
-        match ttl_ms {
-            Some(ttl_ms) => live.ttls_ms.insert(id, ttl_ms),
-            None => live.ttls_ms.remove(&id),
+        let live = LiveSet {
+            ttls_ms,
+            ..self.live.clone()
         };
         self.rollover(live)
     }

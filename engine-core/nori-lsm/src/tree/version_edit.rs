@@ -94,8 +94,9 @@ pub(crate) struct LiveSet {
     pub(crate) numbers: BTreeMap<Arc<str>, u16>,
     /// Numbers that must not be given to a new keyspace.
     pub(crate) dropped_keyspaces: BTreeSet<u16>,
-    /// The stored TTLs in milliseconds, by keyspace number. The manifest's first seal holds them.
-    pub(crate) ttls_ms: BTreeMap<u16, u64>,
+    /// The stored TTLs in milliseconds, in the order of the keyspaces' numbers. The manifest's first
+    /// seal holds them. A map of these types would add 2 kB to the browser's download.
+    pub(crate) ttls_ms: Vec<(u16, u64)>,
 }
 
 /// The tags of an edit's fields. Every part of the store that keeps something in the manifest has
@@ -351,7 +352,7 @@ impl LiveSet {
             // The first edit of a manifest lists dropped keyspaces that no edit has added.
             if let Some(name) = self.keyspaces.remove(id) {
                 self.numbers.remove(&name);
-                self.ttls_ms.remove(id);
+                self.ttls_ms.retain(|(keyspace, _)| keyspace != id);
             }
             if *id == DEFAULT || *id > ID_MAX || !self.dropped_keyspaces.insert(*id) {
                 return Err(Damage::Edit);

@@ -36,7 +36,7 @@ pub(super) fn decode(payload: &[u8], live: &mut LiveSet) -> Option<()> {
         if !exists || ttl_ms == 0 || previous >= Some(id) {
             return None;
         }
-        live.ttls_ms.insert(id, ttl_ms);
+        live.ttls_ms.push((id, ttl_ms));
         previous = Some(id);
     }
     Some(())
