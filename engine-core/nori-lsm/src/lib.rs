@@ -200,6 +200,9 @@ extern crate std;
 
 // The modules, from the bottom up. Each uses only modules that come before it in this list.
 
+// The series that the server shares.
+pub mod series;
+
 // Errors, options, events and keys.
 mod base;
 
@@ -222,7 +225,6 @@ mod write;
 mod jobs;
 
 // The public handles.
-pub mod series;
 mod store;
 
 #[cfg(feature = "fuzzing")]

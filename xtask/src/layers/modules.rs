@@ -16,7 +16,8 @@ const MODULES: [(&str, &[&str]); 2] = [
     (
         "nori-lsm",
         &[
-            "base", "varint", "tree", "memory", "read", "write", "jobs", "store", "fuzz", "compat",
+            "series", "base", "varint", "tree", "memory", "read", "write", "jobs", "store", "fuzz",
+            "compat",
         ],
     ),
     (
@@ -32,6 +33,7 @@ const MODULES: [(&str, &[&str]); 2] = [
             "quiescence",
             "raft",
             "replica",
+            "metrics",
             "compat",
         ],
     ),
