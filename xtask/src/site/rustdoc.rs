@@ -55,7 +55,7 @@ pub(super) fn build(shell: &Shell, crates: &Crates, target: &Path) -> Result<Pat
     let packages = crates.keys().map(|name| format!("--package={name}"));
     cmd!(
         shell,
-        "cargo doc --quiet --no-deps --lib --jobs 1 --target-dir {target} {packages...}"
+        "cargo doc --quiet --no-deps --lib --jobs 1 --features lsm --target-dir {target} {packages...}"
     )
     .run()?;
     Ok(output)
