@@ -9,6 +9,30 @@ use std::path::Path;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::Error;
+
+/// Reads the header of a file that has no body. Returns `None` if the file does not exist.
+pub(super) fn load<H: DeserializeOwned>(dir: &Path, name: &str) -> Result<Option<H>, Error> {
+    let path = dir.join(name);
+    match File::open(&path).and_then(|file| Ok(read(&file)?.0)) {
+        Ok(header) => Ok(Some(header)),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(Error::io(&path, error)),
+    }
+}
+
+/// Durably replaces the file `name` with one that has no body, by way of the file `unfinished`.
+pub(super) fn store(
+    dir: &Path,
+    unfinished: &str,
+    name: &str,
+    header: &impl Serialize,
+) -> Result<(), Error> {
+    write(&dir.join(unfinished), header, |_| Ok(()))
+        .and_then(|()| rename(dir, unfinished, name))
+        .map_err(|error| Error::io(&dir.join(name), error))
+}
+
 /// Writes and syncs a file.
 pub(super) fn write(
     path: &Path,

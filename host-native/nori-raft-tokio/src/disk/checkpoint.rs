@@ -1,7 +1,5 @@
 //! What a member with a durable state stores instead of a snapshot.
 
-use std::fs::File;
-use std::io;
 use std::path::Path;
 
 use nori_raft::LogIndex;
@@ -25,17 +23,11 @@ impl Checkpoint {
 
     /// Without a file, the checkpoint is before the first entry.
     pub(crate) fn load(dir: &Path) -> Result<Self, Error> {
-        let path = dir.join(NAME);
-        match File::open(&path).and_then(|file| Ok(checked_file::read(&file)?.0)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Self::default()),
-            read => read.map_err(|error| Error::io(&path, error)),
-        }
+        checked_file::load(dir, NAME).map(Option::unwrap_or_default)
     }
 
     pub(crate) fn store(&self, dir: &Path) -> Result<(), Error> {
-        checked_file::write(&dir.join(UNFINISHED), self, |_| Ok(()))
-            .and_then(|()| checked_file::rename(dir, UNFINISHED, NAME))
-            .map_err(|error| Error::io(&dir.join(NAME), error))
+        checked_file::store(dir, UNFINISHED, NAME, self)
     }
 }
 

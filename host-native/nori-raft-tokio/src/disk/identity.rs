@@ -1,7 +1,5 @@
 //! Whose directory this is.
 
-use std::fs::File;
-use std::io;
 use std::path::Path;
 
 use nori_env::{Entropy, OsEntropy};
@@ -44,12 +42,9 @@ impl Identity {
 
     /// Reads the identity, and checks that the member of `config` may start with it.
     pub(super) fn load(config: &Config) -> Result<Option<Self>, Error> {
-        let path = config.dir.join(NAME);
-        let identity: Self =
-            match File::open(&path).and_then(|file| Ok(checked_file::read(&file)?.0)) {
-                Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-                read => read.map_err(|error| Error::io(&path, error))?,
-            };
+        let Some(identity) = checked_file::load::<Self>(&config.dir, NAME)? else {
+            return Ok(None);
+        };
         let Peer { id, address, .. } = &identity.own;
         if (id, address) != (&config.id, &config.address) {
             let detail = format!(
@@ -68,9 +63,7 @@ impl Identity {
     }
 
     pub(crate) fn store(&self, dir: &Path) -> Result<(), Error> {
-        checked_file::write(&dir.join(UNFINISHED), self, |_| Ok(()))
-            .and_then(|()| checked_file::rename(dir, UNFINISHED, NAME))
-            .map_err(|error| Error::io(&dir.join(NAME), error))
+        checked_file::store(dir, UNFINISHED, NAME, self)
     }
 
     /// The group's id. It is random, so groups with the same ids and addresses differ in it.
