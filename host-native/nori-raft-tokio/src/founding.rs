@@ -24,7 +24,7 @@ pub(crate) async fn find_founders(
             Origin::Founders(addresses) => ask_founders(&config.network, addresses, own).await,
             Origin::Seed(seed) => ask_member(&config.network, seed)
                 .await
-                .map(|it| it.identity.founders),
+                .map(|introduction| introduction.identity.founders),
         };
         match found {
             Ok(founders) if founders.iter().any(|it| it.id == own.id && it != own) => {

@@ -229,14 +229,20 @@ impl<M: Replicated> Member<M> {
         let deadline = self.deadline();
         // After a read, the status is not stale.
         self.request(None, deadline).await?;
-        if self.status().is_some_and(|it| !it.voters.contains(&to)) {
+        if self
+            .status()
+            .is_some_and(|status| !status.voters.contains(&to))
+        {
             return Err(Error::invalid(format!("{to} is not a voter of this group")));
         }
         while Instant::now() < deadline {
             // If another caller's request fills the channel, the next round asks again.
             _ = self.0.successors.try_send(to);
             let retry = deadline.min(Instant::now() + self.0.config.election_timeout);
-            match self.wait_until(retry, |it| it.leader == Some(to)).await {
+            match self
+                .wait_until(retry, |status| status.leader == Some(to))
+                .await
+            {
                 Err(error) if error.kind == ErrorKind::Unavailable => {}
                 result => return result,
             }

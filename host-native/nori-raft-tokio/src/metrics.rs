@@ -90,7 +90,7 @@ impl Metrics {
         // has missed since the election.
         let is_voter = |id| {
             raft.configuration()
-                .is_some_and(|it| it.voters().contains(&id))
+                .is_some_and(|members| members.voters().contains(&id))
         };
         let held_index = |peer: &PeerStatus| match peer.match_index {
             LogIndex(0) if is_voter(peer.id) => self.elected_at.index,

@@ -80,7 +80,9 @@ impl lsm::Command for Put {
         let Some(writer) = self.writer else {
             return Ok(0);
         };
-        let count = 1 + keys.get(&key(COUNTS, writer))?.map_or(0, |it| number(&it));
+        let count = 1 + keys
+            .get(&key(COUNTS, writer))?
+            .map_or(0, |stored| number(&stored));
         keys.put(&key(COUNTS, writer), &count.to_be_bytes());
         Ok(count)
     }
