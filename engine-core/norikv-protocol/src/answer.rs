@@ -10,7 +10,7 @@ use norikv_types::{GroupId, LogIndex, NodeId, Version, WallMs};
 
 use crate::{
     Change, Corruption, EditResult, Executed, GroupPosition, Page, ReplicaComparison, SalvagePage,
-    StepAnswer, Walked, WatchEvent,
+    StepAnswer, Walked, WatchEvent, namespace,
 };
 
 /// The answer to a successful [`Call`](crate::Call).
@@ -134,6 +134,8 @@ pub enum Answer {
         /// The source.
         source: NodeId,
     },
+    /// A namespace has served or rejected the request.
+    Namespace(Box<namespace::Response>),
 }
 
 /// A lock that a read has met.

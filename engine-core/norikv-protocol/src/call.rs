@@ -3,12 +3,14 @@
 //! **Invariant: every [`Call`] gets exactly one [`Answer`](crate::Answer) or one
 //! [`Failure`](crate::Failure).**
 
+use alloc::boxed::Box;
+
 use norikv_placement::{Leaders, MapChange, Scope};
 
 use crate::{
     Admin, Count, Cut, Delete, DeleteRange, Dialect, Edit, EditPlan, Execute, Get, GetGroup,
     Idempotency, Increment, Put, Scan, ScanShards, Step, Transact, Transaction, Turn, Txn, Watch,
-    cluster_version,
+    cluster_version, namespace,
 };
 
 /// One request of a client.
@@ -55,6 +57,8 @@ pub enum Call {
     Turn(Turn),
     /// Reads several keys of one group.
     GetGroup(GetGroup),
+    /// Reads or changes a namespace.
+    Namespace(Box<namespace::Request>),
 }
 
 impl Call {
@@ -70,7 +74,10 @@ impl Call {
     /// Whether it goes through a group's log. A transaction does, even if it only reads.
     #[must_use]
     pub const fn is_write(&self) -> bool {
-        self.idempotency().is_some()
+        match self {
+            Self::Namespace(request) => request.is_write(),
+            _ => self.idempotency().is_some(),
+        }
     }
 
     /// Whether it is a write whose response may contain values.
@@ -109,7 +116,8 @@ impl Call {
             | Self::ChangeMap(_)
             | Self::Leaders
             | Self::SetLeaders(_)
-            | Self::Turn(_) => None,
+            | Self::Turn(_)
+            | Self::Namespace(_) => None,
         }
     }
 
@@ -136,7 +144,8 @@ impl Call {
             | Self::ChangeMap(_)
             | Self::Leaders
             | Self::SetLeaders(_)
-            | Self::Turn(_) => None,
+            | Self::Turn(_)
+            | Self::Namespace(_) => None,
         }
     }
 
@@ -167,7 +176,9 @@ impl Call {
             | Self::Map
             | Self::ChangeMap(_)
             | Self::Leaders
-            | Self::SetLeaders(_) => Scope::Admin,
+            | Self::SetLeaders(_)
+            // A namespace has no native keys, so the prefixes of a lesser token could not restrict it.
+            | Self::Namespace(_) => Scope::Admin,
         }
     }
 
@@ -197,7 +208,8 @@ impl Call {
             | Self::Map
             | Self::ChangeMap(_)
             | Self::Leaders
-            | Self::SetLeaders(_) => {}
+            | Self::SetLeaders(_)
+            | Self::Namespace(_) => {}
         }
         let others = transaction.into_iter().flat_map(Transaction::keys);
         let others = others.chain(edit.into_iter().flat_map(EditPlan::keys));
@@ -235,6 +247,7 @@ impl Call {
                 cluster_version::LEADER_PREFERENCE,
             ),
             Self::Turn(_) => ("waiting for a turn", cluster_version::TURNS),
+            Self::Namespace(_) => ("a namespace", cluster_version::NAMESPACES),
             Self::Edit(_) => EDITS,
             Self::DeleteRange(_) => ("deleting a prefix or a range", cluster_version::RANGES),
             Self::Count(_) => ("counting keys", cluster_version::RANGES),

@@ -59,3 +59,5 @@ pub const HISTORY_IN_SNAPSHOTS: u16 = 6;
 pub const COMMIT_ANNOUNCEMENTS: u16 = 6;
 /// A node tells its peers while its storage is behind, so that they pace large writes.
 pub const PRESSURE_REPORTS: u16 = 6;
+/// Groups hold [namespaces](crate::namespace) (format 7).
+pub const NAMESPACES: u16 = 6;

@@ -7,6 +7,7 @@ use norikv_types::ShardId;
 use serde::{Deserialize, Serialize};
 
 use crate::Item;
+use crate::namespace::Name;
 
 /// The corruption in one group, according to all of its replicas.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,6 +55,8 @@ pub enum Lost {
         /// Excluded.
         to: (ShardId, Bytes),
     },
+    /// Records of this namespace. A discard drops all of it.
+    Namespace(Name),
 }
 
 /// A page of the keys that a group can still read, in the order of their shards.

@@ -15,6 +15,7 @@ mod corruption;
 mod cut;
 mod failure;
 mod member;
+pub mod namespace;
 mod ranges;
 mod reads;
 mod replica;

@@ -598,6 +598,20 @@ mutants! {
     IgnoresResponseMemory: "norikv-node", Overload, "keeps large responses although their memory is used up";
     /// They then time out, although there is room for them.
     MemoryWakesNobody: "norikv-node", Overload, "does not wake the reads that wait for memory";
+    /// The revisions of the lost entries then name a second state.
+    RevisionIgnoresEra: "norikv-node", Cluster, "continues a namespace's revisions after a recovery";
+    /// A client that resumes there misses them.
+    ProgressPassesEvents: "norikv-protocol", Cluster,
+        "reports progress to a watcher that has yet to get earlier events";
+    /// A watch that starts there then misses its deletions.
+    SweepsCompactedRevision: "norikv-node", Cluster, "sweeps the changes of the compacted revision too";
+    /// A renewal that came just before the entry is then lost.
+    ExpireUnchecked: "norikv-node", Cluster, "ends a lease without checking its deadline again";
+    /// An overloaded namespace then loses its leases.
+    ShedsRenewals: "norikv-node", Overload, "queues renewals of leases behind other writes";
+    /// The clients have had no leader at which to renew them.
+    NewLeaderExpiresAtOnce: "norikv-node", Cluster,
+        "lets a new leader end the leases whose deadline has passed";
 }
 
 #[cfg(all(test, feature = "mutants"))]

@@ -1,0 +1,254 @@
+//! Turns pages of the history into notices: the feed's own pages, and those of watchers that are behind.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::ops::Bound::{Excluded, Unbounded};
+
+use norikv_types::Mono;
+
+use super::watcher::{Encoded, Phase};
+use super::{CloseReason, Feed, Notice, Purpose, ReadId, StreamId, WatcherId};
+use crate::Failure;
+use crate::namespace::{
+    Action, Changes, Event, Position, Read, Rejection, Reply, Response, Revision,
+};
+
+/// A page whose events are encoded when a watcher first needs them.
+struct Page<E> {
+    events: Vec<Event>,
+    /// For each event, its form without the previous version, and with it.
+    encoded: Vec<[Option<Encoded<E>>; 2]>,
+    next: Position,
+}
+
+impl<E: Clone> Page<E> {
+    fn new(events: Vec<Event>, next: Position) -> Self {
+        let encoded = events.iter().map(|_| [None, None]).collect();
+        Self {
+            events,
+            encoded,
+            next,
+        }
+    }
+
+    fn encoded(&mut self, nth: usize, with_previous: bool, encode: fn(&Event) -> E) -> Encoded<E> {
+        let event = &self.events[nth];
+        let form = self.encoded[nth][usize::from(with_previous)].get_or_insert_with(|| {
+            let previous = event.previous.clone().filter(|_| with_previous);
+            let event = Event::new(event.sequence, event.current.clone(), previous);
+            Encoded {
+                event: encode(&event),
+                revision: event.current.mod_revision,
+                bytes: event.bytes(),
+            }
+        });
+        form.clone()
+    }
+}
+
+impl<E: Clone> Feed<E> {
+    pub(super) fn handle_poll(&mut self, now: Mono, result: Result<Response, Failure>) {
+        let Some(request) = self.poller.end(now, result.is_ok()) else {
+            return;
+        };
+        // All watchers may have left meanwhile, and new ones may need another position or more fields.
+        if self.position != Some(request.from)
+            || (self.wanting_previous > 0 && !request.with_previous)
+        {
+            return;
+        }
+        let reason = match result.map(|response| (response.revision, response.result)) {
+            Ok((_, Ok(Reply::Changes { events, next }))) => {
+                assert!(next >= request.from, "the feed never goes back");
+                self.distribute(request.from, Page::new(events, next));
+                return self.notify_progress(now);
+            }
+            Ok((revision, Err(Rejection::Compacted { oldest }))) => {
+                return self.skip_to(Position::start_of(revision + 1), oldest);
+            }
+            Ok((_, result)) => CloseReason::Rejected(result.err().unwrap_or(Rejection::Invalid)),
+            Err(failure) if self.poller.give_up(now) => CloseReason::Unavailable(failure),
+            Err(_) => return,
+        };
+        while let Some((&stream, _)) = self.streams.first_key_value() {
+            self.end_stream(stream, &reason);
+        }
+    }
+
+    /// Hands the page that starts at `from` to the synced watchers.
+    fn distribute(&mut self, from: Position, mut page: Page<E>) {
+        // A watcher without a new event may hold a revision that this page completes.
+        let mut wanted = BTreeMap::from_iter(self.holding.iter().map(|id| (*id, Vec::new())));
+        for (nth, event) in page.events.iter().enumerate() {
+            self.index.for_each_candidate(&event.current.key, |id| {
+                if self.watchers[&id].wants(event) {
+                    wanted.entry(id).or_default().push(nth);
+                }
+            });
+        }
+        // Decided before anything is sent. Watchers share the page's memory, so it may overfill a stream.
+        let is_congested = |id: &WatcherId, _: &mut Vec<usize>| {
+            self.streams[&self.watchers[id].stream].unsent_bytes >= self.limits.unsent_bytes
+        };
+        let congested = Vec::from_iter(wanted.extract_if(.., is_congested).map(|(id, _)| id));
+        self.position = Some(page.next);
+        for id in congested {
+            self.watcher(id).advance_to(from);
+            self.classify(id);
+        }
+        for (id, events) in wanted {
+            self.deliver(id, &mut page, events);
+        }
+    }
+
+    /// Moves the feed past history that is gone. A watcher that starts at `oldest` or later is not affected.
+    fn skip_to(&mut self, position: Position, oldest: Revision) {
+        let before = self.position.replace(position).expect("it has polled");
+        let synced = self
+            .watchers
+            .iter()
+            .filter(|(_, it)| it.phase == Phase::Synced);
+        for id in Vec::from_iter(synced.map(|(id, _)| *id)) {
+            let watcher = self.watcher(id);
+            watcher.advance_to(before);
+            // The feed goes back only if the group has lost the import that began its history.
+            if watcher.next.revision < oldest || position < before {
+                self.end_as_compacted(id, oldest);
+            } else {
+                self.classify(id);
+            }
+        }
+    }
+
+    /// Starts the read of a watcher that is behind. A stream has one at a time, and none while it is
+    /// congested, so a stalled client costs no reads.
+    pub(super) fn begin_catch_up(&mut self, now: Mono) -> Option<(ReadId, Action)> {
+        self.lagging
+            .retain(|id| !self.streams[id].behind.is_empty());
+        let id = *self.lagging.iter().find(|id| {
+            let stream = &self.streams[id];
+            stream.reader.is_ready(now) && stream.unsent_bytes < self.limits.unsent_bytes
+        })?;
+        let stream = self.streams.get_mut(&id)?;
+        let mut later = stream
+            .behind
+            .range((Excluded(stream.last_reader), Unbounded));
+        stream.last_reader = *later.next().or_else(|| stream.behind.first())?;
+        stream.reader.begin(now, stream.last_reader);
+        let watcher = &self.watchers[&stream.last_reader];
+        let changes = Changes {
+            from: watcher.next,
+            keys: watcher.watch.keys.clone(),
+            with_previous: watcher.watch.with_previous,
+            page_bytes: self.limits.page_bytes,
+        };
+        let read = Action::SerializableRead(Read::Changes(changes));
+        Some((ReadId(Purpose::CatchUp(id)), read))
+    }
+
+    pub(super) fn handle_catch_up(
+        &mut self,
+        now: Mono,
+        stream: StreamId,
+        result: Result<Response, Failure>,
+    ) {
+        let state = self.streams.get_mut(&stream);
+        let id = state.and_then(|state| state.reader.end(now, result.is_ok()));
+        let Some(id) = id.filter(|id| self.watchers.contains_key(id)) else {
+            return;
+        };
+        let reason = match result.map(|response| response.result) {
+            Ok(Ok(Reply::Changes { events, next })) => {
+                let wanted =
+                    (0..events.len()).filter(|nth| self.watchers[&id].wants(&events[*nth]));
+                let wanted = wanted.collect();
+                return self.deliver(id, &mut Page::new(events, next), wanted);
+            }
+            Ok(Err(Rejection::Compacted { oldest })) => return self.end_as_compacted(id, oldest),
+            Ok(result) => CloseReason::Rejected(result.err().unwrap_or(Rejection::Invalid)),
+            Err(failure) if self.stream(stream).reader.give_up(now) => {
+                CloseReason::Unavailable(failure)
+            }
+            Err(_) => return,
+        };
+        self.end_stream(stream, &reason);
+    }
+
+    /// Moves a watcher to the end of `page`, in which it wants these `events`.
+    fn deliver(&mut self, id: WatcherId, page: &mut Page<E>, events: Vec<usize>) {
+        let (encode, limits) = (self.encode, self.limits);
+        let watcher = self.watcher(id);
+        let (stream, held_before) = (watcher.stream, watcher.held_bytes());
+        for nth in events {
+            watcher.hold(page.encoded(nth, watcher.watch.with_previous, encode));
+        }
+        watcher.advance_to(page.next);
+        let complete = watcher.take_complete();
+        let (next, held_after) = (watcher.next, watcher.held_bytes());
+        self.send_events(id, complete);
+        let stream = self.stream(stream);
+        stream.held_bytes = stream.held_bytes - held_before + held_after;
+        if held_after > held_before && stream.held_bytes > limits.held_bytes {
+            // The client cannot get this revision, and lists the keys again.
+            return self.end_as_compacted(id, next.revision + 1);
+        }
+        self.classify(id);
+    }
+
+    /// Sends whole revisions. Clients join fragments only if nothing comes between them, so even a watcher
+    /// that allows them gets a revision only once it is complete.
+    fn send_events(&mut self, id: WatcherId, all: Vec<Encoded<E>>) {
+        let watcher = &self.watchers[&id];
+        let (stream, revision) = (watcher.stream, watcher.next.completed());
+        let bytes_max = if watcher.watch.allows_fragments {
+            self.limits.page_bytes.into()
+        } else {
+            u64::MAX
+        };
+        let mut rest = all.into_iter().peekable();
+        while let Some(first) = rest.next() {
+            let (mut events, mut bytes) = (Vec::from([first.event]), first.bytes);
+            while let Some(next) = rest.next_if(|next| bytes + next.bytes <= bytes_max) {
+                bytes += next.bytes;
+                events.push(next.event);
+            }
+            let notice = Notice::Events {
+                watcher: id,
+                revision,
+                events,
+                is_fragment: rest.peek().is_some(),
+            };
+            self.send(stream, notice, bytes);
+        }
+    }
+
+    /// Puts a watcher into the phase and the sets that fit its position, which must be up to date.
+    pub(super) fn classify(&mut self, id: WatcherId) {
+        let position = self
+            .position
+            .expect("a started watcher keeps the feed going");
+        let watcher = self.watchers.get_mut(&id).expect("the watcher exists");
+        let stream = (self.streams.get_mut(&watcher.stream)).expect("it has a stream");
+        let is_synced = watcher.next >= position;
+        match (watcher.phase == Phase::Synced, is_synced) {
+            (false, true) => {
+                self.index.insert(&watcher.watch.keys, id);
+                stream.behind.remove(&id);
+            }
+            (true, false) => self.index.remove(&watcher.watch.keys, id),
+            _ => {}
+        }
+        if is_synced {
+            watcher.phase = Phase::Synced;
+        } else {
+            watcher.phase = Phase::Behind;
+            stream.behind.insert(id);
+            self.lagging.insert(watcher.stream);
+        }
+        if is_synced && watcher.held_bytes() > 0 {
+            self.holding.insert(id);
+        } else {
+            self.holding.remove(&id);
+        }
+    }
+}
