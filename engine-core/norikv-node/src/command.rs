@@ -11,6 +11,7 @@ mod format;
 mod locking;
 #[cfg(feature = "mutants")]
 mod mutants;
+mod namespace;
 mod operation;
 mod outcome;
 mod times;
@@ -23,9 +24,10 @@ use norikv_protocol::Expect;
 use norikv_types::WallMs;
 
 pub(crate) use self::encoded::Purpose;
-use self::format::{FORMATS, Head, Time};
+use self::format::{FORMATS, Family, Head, Time};
 pub use self::locking::{Access, AttemptId, Commit, Lock, Part, Reading, Seen, Unresolved, Writes};
 pub(crate) use self::locking::{CommitRecord, bytes_of};
+pub use self::namespace::{LeaseTimer, NamespaceOp, Sweep};
 use self::operation::Kind;
 pub use self::operation::Operation;
 pub use self::outcome::{Decided, Outcome};
@@ -88,7 +90,7 @@ impl Command {
             since,
             tenant: self.tenant,
             tracked: self.tracked,
-            is_format_6: self.operation.kind().is_format_6(),
+            family: self.operation.kind().family(),
         };
         let mut bytes = Vec::with_capacity(self.operation.bytes() + 96);
         bytes.extend_from_slice(head.encode().as_bytes());
@@ -118,9 +120,7 @@ impl Command {
         }
         let (head, body) = Head::split(bytes).ok_or(malformed)?;
         match postcard::take_from_bytes::<(Operation, _)>(body) {
-            Ok(((operation, idempotency), []))
-                if operation.kind().is_format_6() == head.is_format_6 =>
-            {
+            Ok(((operation, idempotency), [])) if operation.kind().family() == head.family => {
                 Ok(Self::with_head(head, operation, idempotency))
             }
             Ok(_) | Err(_) => Err(malformed),
@@ -131,7 +131,7 @@ impl Command {
     pub(crate) fn decode_shared(bytes: &Bytes) -> Result<Self, CommandError> {
         type Fields<'a> = (&'a [u8], &'a [u8], Expect, Option<u64>, Option<&'a [u8]>);
         if let Some((head, body)) = Head::split(bytes)
-            && !head.is_format_6
+            && head.family == Family::Keys
             && let Some((Kind::Put, fields)) = Kind::split(body)
             && let Ok((fields, [])) = postcard::take_from_bytes::<Fields<'_>>(fields)
         {

@@ -42,6 +42,7 @@ use crate::membership::liveness::Liveness;
 use crate::membership::map::MapCopy;
 use crate::replicas::LocalReplicas;
 use crate::serving::expiry::Sweeps;
+use crate::serving::namespaces::{self, Namespaces};
 use crate::serving::requests::{NewRequest, Requests};
 use crate::serving::scans::Scans;
 use crate::serving::term_rounds::TermRounds;
@@ -79,6 +80,7 @@ pub struct Node {
     cuts: Cuts,
     sweeps: Sweeps,
     watches: Watches,
+    namespaces: Namespaces,
     snapshots: Snapshots,
     repairs: Repairs,
     verification: Verification,
@@ -145,6 +147,7 @@ impl Node {
             cuts: Cuts::default(),
             sweeps: Sweeps::default(),
             watches: Watches::default(),
+            namespaces: Namespaces::default(),
             snapshots: Snapshots::default(),
             repairs: Repairs::new(&cx),
             verification,
@@ -351,6 +354,7 @@ impl Node {
             self.cuts.poll_timeout(),
             self.sweeps.poll_timeout(),
             self.watches.poll_timeout(),
+            self.namespaces.poll_timeout(),
             self.snapshots.poll_timeout(&self.cx.config.snapshot),
             self.repairs.poll_timeout(),
             self.verification.poll_timeout(),
@@ -385,8 +389,8 @@ impl Node {
         self.cuts.handle_timeout(&self.cx, &mut self.requests);
         let version = self.map.version();
         self.coordinate(|coordinator, env| coordinator.handle_timeout(env, version));
-        let reads = self.sweeps.handle_timeout(&self.cx, &self.replicas);
-        self.start_all(reads);
+        (self.sweeps).handle_timeout(&self.cx, &self.replicas, &mut self.requests);
+        self.in_namespaces(Namespaces::handle_timeout);
         self.snapshots
             .handle_timeout(&mut self.cx, &mut self.replicas);
         self.repair(Repairs::handle_timeout);
@@ -423,13 +427,8 @@ impl Node {
     }
 
     fn advance_term_round(&mut self) -> bool {
-        self.term_rounds.advance(
-            &mut self.cx,
-            &mut self.replicas,
-            &self.bootstrap,
-            &self.liveness,
-            &mut self.requests,
-        )
+        let (cx, replicas, requests) = (&mut self.cx, &mut self.replicas, &mut self.requests);
+        (self.term_rounds).advance(cx, replicas, &self.bootstrap, &self.liveness, requests)
     }
 
     fn coordinate<T>(&mut self, step: impl FnOnce(&mut Coordinator, &mut Env<'_>) -> T) -> T {
@@ -439,6 +438,20 @@ impl Node {
             requests: &mut self.requests,
         };
         step(&mut self.coordinator, &mut env)
+    }
+
+    fn in_namespaces<T>(
+        &mut self,
+        step: impl FnOnce(&mut Namespaces, &mut namespaces::Env<'_>) -> T,
+    ) -> T {
+        let mut env = namespaces::Env {
+            cx: &mut self.cx,
+            replicas: &mut self.replicas,
+            map: &self.map,
+            requests: &mut self.requests,
+            watches: &mut self.watches,
+        };
+        step(&mut self.namespaces, &mut env)
     }
 
     fn repair<T>(&mut self, step: impl FnOnce(&mut Repairs, &mut repairs::Env<'_>) -> T) -> T {

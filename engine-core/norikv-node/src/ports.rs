@@ -6,6 +6,7 @@
 //! live inside the core.
 
 mod membership;
+pub(crate) mod namespace;
 mod prefix_set;
 pub(crate) mod repair;
 mod router;
@@ -13,6 +14,7 @@ mod storage;
 pub(crate) mod verification;
 
 pub use membership::{Membership, MembershipOutput};
+pub use namespace::NamespaceQuery;
 pub use nori_raft_wal::{
     GroupLog, LogReport, PersistRef, PortError, PortErrorKind, ReplicaOrigin, ReplicatedLog,
 };

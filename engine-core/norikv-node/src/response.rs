@@ -14,6 +14,7 @@ use norikv_types::{Applied, ErrorKind, LogIndex, WallMs};
 use serde::{Deserialize, Serialize};
 
 use crate::command::{AttemptId, CommitRecord, Outcome, Reading};
+use crate::ports::namespace::Findings;
 
 /// What a request returns unless it fails.
 #[derive(Debug, Clone, PartialEq)]
@@ -38,6 +39,8 @@ pub(crate) enum Response {
     },
     /// A group's position, for a cut.
     Position(Position),
+    /// What a leader has looked up in its namespaces.
+    Findings(Box<Findings>),
     /// The local replicas are current enough for a scan. Never leaves the node.
     Confirmed,
     /// The local replicas cannot serve work that must not be forwarded. Never leaves the node.
@@ -63,6 +66,7 @@ enum Encoded {
     Outcome(Outcome),
     Conflict,
     Position(Position),
+    Findings(Box<Findings>),
 }
 
 impl Response {
@@ -78,6 +82,7 @@ impl Response {
             Ok(Encoded::Outcome(outcome)) => Self::of_two_phase_commit(outcome),
             Ok(Encoded::Conflict) => Ok(Self::Conflict),
             Ok(Encoded::Position(position)) => Ok(Self::Position(position)),
+            Ok(Encoded::Findings(findings)) => Ok(Self::Findings(findings)),
             Err(error) => {
                 let message = format!("a response of {} bytes is invalid: {error}", bytes.len());
                 Err(Failure::new(ErrorKind::Internal, Applied::Unknown, message))
@@ -130,6 +135,7 @@ impl Response {
                 decision: commit_record,
             }),
             Self::Position(position) => Encoded::Position(position),
+            Self::Findings(findings) => Encoded::Findings(findings),
             Self::Confirmed | Self::NotServedHere => unreachable!("only a scan gets {self:?}"),
         };
         let bytes = postcard::to_extend(&encoded, Vec::new());
@@ -165,6 +171,7 @@ pub(crate) fn payload_bytes(answer: &Answer) -> usize {
             .map(Bytes::len)
             .sum(),
         Answer::Watched(page) => page.events.iter().map(event_bytes).sum(),
+        Answer::Namespace(response) => usize::try_from(response.bytes()).unwrap_or(usize::MAX),
         _ => 0,
     }
 }

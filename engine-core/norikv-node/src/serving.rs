@@ -15,6 +15,7 @@
 //! | `scans` | reads the groups node by node, and merges their pages into one |
 //! | `expiry` | proposes the entries that announce expired values |
 //! | `watches` | calls that wait for changes of keys, and the streams that bring them from other nodes |
+//! | `namespaces` | the requests to namespaces, and the end of their leases and history |
 //!
 //! # Adding an operation
 //!
@@ -32,8 +33,8 @@
 //! count it in `base/context/metrics.rs`, and encode the answer in `wire/result.rs`. If the answer has
 //! an expiry time, add it to `base/time/offset.rs`. Then, for a write such as `Increment`:
 //!
-//! 1. Append a variant to `Operation`, to `Kind` and, if needed, to `Outcome`. Add a format in
-//!    `command/format.rs`, and select it where `command.rs` tests for format 6.
+//! 1. Append a variant to `Operation`, to `Kind` and, if needed, to `Outcome`. Add a format and
+//!    its `Family` in `command/format.rs`.
 //! 2. Run it in `state_machine/operate.rs`. It may depend only on the command and the stored state.
 //! 3. Say what it reads in `state_machine/reads.rs`, and what it stores in `state_machine/growth.rs`.
 //!    The compiler shows the other places.
@@ -52,6 +53,7 @@ pub(crate) mod calls;
 pub(crate) mod expiry;
 pub(crate) mod limits;
 pub(crate) mod locks;
+pub(crate) mod namespaces;
 pub(crate) mod requests;
 pub(crate) mod scans;
 pub(crate) mod term_rounds;

@@ -8,6 +8,7 @@
 
 mod changes;
 mod introduction;
+mod namespace;
 mod repair;
 mod result;
 mod snapshot;
@@ -30,6 +31,7 @@ pub(crate) use self::changes::{
     Batch, CatchUp, Changes, FilterUpdate, FilterVersion, Pull, PullId, StreamedEvent,
 };
 pub(crate) use self::introduction::Introduction;
+pub(crate) use self::namespace::{NamespaceRead, ReadRole};
 pub(crate) use self::repair::{Activity, CallId, RepairMessage, ReplicaReport};
 use self::result::WireResult;
 pub(crate) use self::snapshot::{
@@ -338,6 +340,8 @@ pub(crate) enum Work {
         keys_only: bool,
         consistency: Consistency,
     },
+    /// Read in a namespace. From cluster version 6 on.
+    Namespace(Box<NamespaceRead>),
     /// Read the timers that are due. Like the variants below, it never leaves its node. They stay
     /// the last ones.
     #[serde(skip_deserializing)]
@@ -431,7 +435,21 @@ impl Work {
         group == GroupId::MAP
             || self.is_admin()
             || matches!(self, Self::Resolve(_))
+            || matches!(self, Self::Namespace(read) if read.is_essential())
             || matches!(self.purpose(), Some(Purpose::Unlock | Purpose::Upkeep))
+    }
+
+    /// The namespace that it reads or changes.
+    pub(crate) fn namespace(&self) -> Option<&str> {
+        match self {
+            Self::Namespace(read) => Some(read.lookup.name()?.as_str()),
+            _ => Command::namespace_of(self.command()?),
+        }
+    }
+
+    /// Whether it keeps the leases of a namespace alive, or ends them. It is tiny, and must not wait for a link.
+    pub(crate) fn is_lease_upkeep(&self) -> bool {
+        self.namespace().is_some() && self.purpose() == Some(Purpose::Upkeep)
     }
 
     pub(crate) const fn is_watch(&self) -> bool {
@@ -480,6 +498,15 @@ impl Work {
                 }
                 Some(work)
             }
+            // A poll's lookup finds its own way, and the leader must not act on another replica's state.
+            Self::Namespace(read)
+                if read.role != ReadRole::Poll && read.lookup.client_read().is_some() =>
+            {
+                if read.consistency != Consistency::StaleOk {
+                    read.consistency = Consistency::Follower;
+                }
+                Some(work)
+            }
             _ => None,
         }
     }
@@ -504,6 +531,7 @@ impl Work {
             | Self::ScanShards { consistency, .. }
             | Self::Confirm(consistency) => Some(*consistency),
             Self::ScanGroups(scan) => Some(scan.consistency),
+            Self::Namespace(read) => Some(read.consistency),
             // Routing needs no read index for these. Any replica can serve a watch, a term round gets
             // its own read indexes, and `ReadGroups` is confirmed already.
             Self::Watch { .. }

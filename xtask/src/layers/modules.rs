@@ -76,6 +76,7 @@ const NODE: [(&str, &[&str]); 7] = [
             "scans",
             "expiry",
             "watches",
+            "namespaces",
         ],
     ),
     ("transactions", &["coordinator", "cuts"]),

@@ -1,5 +1,7 @@
 //! The ids by which one module refers to the work of another.
 
+use norikv_types::Term;
+
 use crate::ReadToken;
 
 /// The id of a pending request. Its number is also its Raft proposal id, read id and read token.
@@ -21,6 +23,27 @@ pub(crate) struct RoundId(pub(crate) u64);
 /// The id of a read or a change of the map.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct MapTaskId(pub(crate) u64);
+
+/// What a request is for that the namespaces have started. Its work names the namespace.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NamespaceTask {
+    /// The lookup of this poll.
+    Poll(PendingId),
+    /// A batch of renewals.
+    Renewals,
+    /// A step of the leader of this term: the list of the namespaces that need it,
+    Discovery(Term),
+    /// a step towards the end of leases,
+    Expiry(Term),
+    /// or a step of a sweep.
+    Sweep(Term),
+}
+
+impl NamespaceTask {
+    pub(crate) const fn is_leader_duty(self) -> bool {
+        !matches!(self, Self::Poll(_) | Self::Renewals)
+    }
+}
 
 /// The id of a watch, or of a peer's pull. With [`WATCH`] set, it is also its read token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

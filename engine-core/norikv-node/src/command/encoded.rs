@@ -8,7 +8,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use super::format::Head;
 use super::operation::Kind;
-use super::{AttemptId, Command};
+use super::{AttemptId, Command, NamespaceOp};
 
 /// What a command means for locks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,6 +47,7 @@ impl Command {
             }
             Kind::Commit | Kind::Abort | Kind::Finish => Purpose::Unlock,
             Kind::Tick | Kind::Expire | Kind::Forget => Purpose::Upkeep,
+            Kind::Namespace => NamespaceOp::purpose(fields),
         })
     }
 
@@ -86,14 +87,15 @@ impl Command {
             | Kind::Commit
             | Kind::Abort
             | Kind::Finish
-            | Kind::Forget => None,
+            | Kind::Forget
+            | Kind::Namespace => None,
         }
     }
 
     /// Whether an encoded command may store much more than its own size.
     pub(crate) fn may_expand(encoded: &[u8]) -> bool {
         operation_of(encoded).is_some_and(|(kind, _)| match kind {
-            Kind::Edit | Kind::DeleteRange | Kind::Execute | Kind::Lock => true,
+            Kind::Edit | Kind::DeleteRange | Kind::Execute | Kind::Lock | Kind::Namespace => true,
             Kind::Put
             | Kind::Delete
             | Kind::Increment
@@ -128,7 +130,8 @@ impl Command {
             | Kind::Expire
             | Kind::Lock
             | Kind::Abort
-            | Kind::Forget => 0,
+            | Kind::Forget
+            | Kind::Namespace => 0,
         })
     }
 
@@ -157,7 +160,11 @@ impl Command {
                     command.operation.keys().for_each(|key| with(key));
                 }
             }
-            Some((Kind::Tick | Kind::DeleteRange | Kind::Abort | Kind::Forget, _)) | None => {}
+            Some((
+                Kind::Tick | Kind::DeleteRange | Kind::Abort | Kind::Forget | Kind::Namespace,
+                _,
+            ))
+            | None => {}
         }
     }
 
@@ -182,7 +189,8 @@ impl Command {
             | Kind::Expire
             | Kind::Abort
             | Kind::Finish
-            | Kind::Forget => None,
+            | Kind::Forget
+            | Kind::Namespace => None,
         });
         stable.unwrap_or_else(|| xxh3_64(body))
     }

@@ -10,6 +10,7 @@ mod v3;
 mod v4;
 mod v5;
 mod v6;
+mod v7;
 
 use core::ops::RangeInclusive;
 
@@ -17,7 +18,8 @@ use norikv_placement::Tenant;
 use norikv_types::WallMs;
 
 /// The formats that this release reads.
-pub(super) const FORMATS: RangeInclusive<u8> = v2::FORMAT..=v6::FORMAT;
+pub(super) const FORMATS: RangeInclusive<u8> = v2::FORMAT..=v7::FORMAT;
+pub(super) const NAMESPACE_FORMAT: u8 = v7::FORMAT;
 
 /// The head of a command of any format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -31,8 +33,18 @@ pub(super) struct Head {
     pub(super) tenant: Option<Tenant>,
     /// See [`Command::tracked`](super::Command::tracked).
     pub(super) tracked: bool,
-    /// Whether it has format 6. It is then tracked too.
-    pub(super) is_format_6: bool,
+    pub(super) family: Family,
+}
+
+/// The operations that a format can hold. A new operation needs a new format, and so a new family.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Family {
+    /// Formats 2 to 5.
+    Keys,
+    /// Format 6, which is tracked too.
+    Transactions,
+    /// Format 7.
+    Namespaces,
 }
 
 /// The time in a head.
@@ -63,6 +75,7 @@ impl Head {
             v4::FORMAT => v4::read(&mut rest),
             v5::FORMAT => v5::read(&mut rest),
             v6::FORMAT => v6::read(&mut rest),
+            v7::FORMAT => v7::read(&mut rest),
             _ => None,
         };
         Some((head?, rest))
@@ -72,7 +85,8 @@ impl Head {
     pub(super) fn encode(&self) -> Written {
         let (format, write): (u8, fn(&Self, &mut Written)) =
             match (self.tracked, self.tenant, self.since) {
-                _ if self.is_format_6 => (v6::FORMAT, v6::write),
+                _ if self.family == Family::Namespaces => (v7::FORMAT, v7::write),
+                _ if self.family == Family::Transactions => (v6::FORMAT, v6::write),
                 (true, ..) => (v5::FORMAT, v5::write),
                 (false, Some(_), _) => (v4::FORMAT, v4::write),
                 (false, None, Some(_)) => (v3::FORMAT, v3::write),

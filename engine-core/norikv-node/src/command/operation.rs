@@ -6,11 +6,14 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
+use norikv_protocol::namespace::Name;
 use norikv_protocol::{Action, EditPlan, Expect, Step, Transaction, Txn, Walk};
 use norikv_types::LogIndex;
 use serde::{Deserialize, Serialize};
 
+use super::format::Family;
 use super::locking::{AttemptId, Commit, Lock, Writes, bytes_of};
+use super::namespace::NamespaceOp;
 
 /// What a [`Command`](super::Command) does.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,7 +69,7 @@ pub enum Operation {
         /// The keys whose timers were due when the leader read them.
         keys: Vec<Bytes>,
     },
-    /// Runs a transaction in the whole language. Format 6, like all operations below.
+    /// Runs a transaction in the whole language. Format 6, like all operations up to `Forget`.
     Execute {
         /// How far the group's time is ahead of the times of day in `txn`. The leader sets it.
         lead_ms: u64,
@@ -93,6 +96,13 @@ pub enum Operation {
     },
     /// Removes the commit records with these indexes, which every participant has applied.
     Forget(Vec<LogIndex>),
+    /// Changes a namespace. It has no native keys, so no lock blocks it. Format 7.
+    Namespace {
+        /// The namespace.
+        name: Name,
+        /// What to do.
+        op: Box<NamespaceOp>,
+    },
 }
 
 /// An [`Operation`] without its fields. The variants have the same order, and so the same tags.
@@ -112,6 +122,7 @@ pub(super) enum Kind {
     Abort,
     Finish,
     Forget,
+    Namespace,
 }
 
 impl Kind {
@@ -121,8 +132,7 @@ impl Kind {
         Some((postcard::from_bytes(tag).ok()?, fields))
     }
 
-    /// Whether its command must have format 6. A new kind needs a new format instead.
-    pub(super) const fn is_format_6(self) -> bool {
+    pub(super) const fn family(self) -> Family {
         match self {
             Self::Put
             | Self::Delete
@@ -131,13 +141,14 @@ impl Kind {
             | Self::Tick
             | Self::Edit
             | Self::DeleteRange
-            | Self::Expire => false,
+            | Self::Expire => Family::Keys,
             Self::Execute
             | Self::Lock
             | Self::Commit
             | Self::Abort
             | Self::Finish
-            | Self::Forget => true,
+            | Self::Forget => Family::Transactions,
+            Self::Namespace => Family::Namespaces,
         }
     }
 }
@@ -159,6 +170,7 @@ impl Operation {
             Self::Abort(_) => Kind::Abort,
             Self::Finish { .. } => Kind::Finish,
             Self::Forget(_) => Kind::Forget,
+            Self::Namespace { .. } => Kind::Namespace,
         }
     }
 
@@ -176,9 +188,11 @@ impl Operation {
             Self::Lock(lock) => (&[], lock.keys.iter().map(|access| &access.key).collect()),
             Self::Commit(commit) => (&[], keys_of(&commit.writes)),
             Self::Finish { writes, .. } => (&[], keys_of(writes)),
-            Self::Tick | Self::DeleteRange { .. } | Self::Abort(_) | Self::Forget(_) => {
-                (&[], Vec::new())
-            }
+            Self::Tick
+            | Self::DeleteRange { .. }
+            | Self::Abort(_)
+            | Self::Forget(_)
+            | Self::Namespace { .. } => (&[], Vec::new()),
         };
         own.iter().chain(others)
     }
@@ -215,7 +229,8 @@ impl Operation {
             | Self::Commit(_)
             | Self::Abort(_)
             | Self::Finish { .. }
-            | Self::Forget(_) => return,
+            | Self::Forget(_)
+            | Self::Namespace { .. } => return,
         }
         self.keys().for_each(|key| with(key, false));
     }
@@ -228,7 +243,8 @@ impl Operation {
             | Self::Tick
             | Self::Lock(_)
             | Self::Abort(_)
-            | Self::Forget(_) => false,
+            | Self::Forget(_)
+            | Self::Namespace { .. } => false,
             Self::Transaction(transaction) => transaction.steps().any(|step| match step {
                 Step::Put { ttl_ms, .. } => ttl_ms.is_some(),
                 Step::Delete { .. } => true,
@@ -244,7 +260,7 @@ impl Operation {
         }
     }
 
-    /// Bytes of its keys and values.
+    /// Bytes of its native keys and values.
     pub(crate) fn bytes(&self) -> usize {
         match self {
             Self::Put { key, value, .. } => key.len() + value.len(),
@@ -260,7 +276,7 @@ impl Operation {
                 bytes_of(&commit.writes) + others.sum::<usize>()
             }
             Self::Finish { writes, .. } => bytes_of(writes),
-            Self::Tick | Self::Abort(_) | Self::Forget(_) => 0,
+            Self::Tick | Self::Abort(_) | Self::Forget(_) | Self::Namespace { .. } => 0,
         }
     }
 }

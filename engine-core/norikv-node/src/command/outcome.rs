@@ -4,7 +4,9 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
-use norikv_protocol::{Dialect, EditResult, Effect, Executed, Refusal, StepAnswer, Txn, Walked};
+use norikv_protocol::{
+    Dialect, EditResult, Effect, Executed, Refusal, StepAnswer, Txn, Walked, namespace,
+};
 use norikv_types::{LogIndex, Version};
 use serde::{Deserialize, Serialize};
 
@@ -116,6 +118,8 @@ pub enum Outcome {
     },
     /// The locks and commit records of the group after this entry, ascending by index.
     Unresolved(Vec<Unresolved>),
+    /// A namespace has run or rejected the operation. This is the client's whole response.
+    Namespace(Box<namespace::Response>),
 }
 
 impl Outcome {

@@ -54,7 +54,8 @@ impl Command {
             | Kind::Commit
             | Kind::Abort
             | Kind::Finish
-            | Kind::Forget => false,
+            | Kind::Forget
+            | Kind::Namespace => false,
         });
         in_operation || Self::end(encoded).is_some()
     }

@@ -195,6 +195,7 @@ fn cost(command: &[u8]) -> u64 {
             ..
         }) => padding(&txn, value_bytes_max),
         Some(Operation::Lock(lock)) => lock.stored_bytes,
+        Some(Operation::Namespace { op, .. }) => u64::from(op.is_wide()) * WIDE_WRITE_BYTES,
         Some(
             Operation::Put { .. }
             | Operation::Delete { .. }
@@ -237,6 +238,7 @@ fn may_store(command: &[u8]) -> bool {
         Operation::Edit { plan, .. } => stores(&plan.into(), command.idempotency.is_some()),
         Operation::Execute { txn, .. } => stores(&txn, command.idempotency.is_some()),
         Operation::Lock(lock) => lock.stored_bytes > 0,
+        Operation::Namespace { op, .. } => op.may_store(),
         Operation::Delete { .. }
         | Operation::DeleteRange { .. }
         | Operation::Expire { .. }
@@ -271,4 +273,6 @@ const SMALL_BYTES: u64 = 4 << 10;
 const NEGLIGIBLE_BYTES: u64 = 64;
 /// An estimate for the deletion of a key, without its prefix.
 const TOMBSTONE_BYTES: u64 = 32;
+/// An estimate for a write to a namespace whose command does not tell how many keys it changes.
+const WIDE_WRITE_BYTES: u64 = 1 << 20;
 const IDLE_REPORT_INTERVAL: Duration = Duration::from_secs(1);

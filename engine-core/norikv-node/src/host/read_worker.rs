@@ -86,8 +86,11 @@ impl ReadWorker {
         }
         let mut response = self.storage.repair(group, request)?;
         if request.0 == Step::Report {
-            response.content =
-                Content::Dependents(dependent_keys(&*self.log, group, &response.state)?);
+            let keys = dependent_keys(&*self.log, group, &response.state)?;
+            match &mut response.content {
+                Content::Losses { dependents, .. } => *dependents = keys,
+                content => *content = Content::Dependents(keys),
+            }
         }
         Ok(response)
     }

@@ -36,7 +36,7 @@ use crate::config::RaftOptions;
 use crate::io::Output;
 use crate::replicas::{LocalReplica, LocalReplicas};
 use crate::wire::Item;
-use crate::{Lane, Membership, MembershipOutput, PortError};
+use crate::{Event, Lane, Membership, MembershipOutput, PortError};
 
 /// What this node knows of its peers' health, and when it next sends `Alive`.
 #[derive(Debug)]
@@ -182,21 +182,30 @@ impl Liveness {
         is_due
     }
 
-    /// Sends SWIM's packets, up to the next change of a member. Returns that member.
+    /// Sends SWIM's packets up to the next change of a member, and acts on that. Returns its new state.
     pub(crate) fn poll_change(
         &mut self,
         cx: &mut Context,
+        replicas: &mut LocalReplicas,
         bootstrap: &Bootstrap,
-    ) -> Option<Member> {
-        loop {
+        map: &MapCopy,
+    ) -> Option<MemberState> {
+        let member = loop {
             match self.membership.poll_output()? {
                 MembershipOutput::Send { to, .. } if bootstrap.refuses(to) => {}
                 MembershipOutput::Send { to, packet } => {
                     cx.outbox.push_back(Output::Datagram { to, packet });
                 }
-                MembershipOutput::Changed(member) => return Some(member),
+                MembershipOutput::Changed(member) => break member,
             }
+        };
+        let state = member.state;
+        if matches!(state, MemberState::Faulty | MemberState::Left) {
+            self.mark_unreachable(cx, replicas, member.node);
         }
+        cx.emit_event(Event::Member(member));
+        cx.metrics.members(&self.members(map));
+        Some(state)
     }
 
     pub(crate) fn poll_timeout(&self, options: &RaftOptions) -> Option<Mono> {

@@ -22,11 +22,12 @@ impl Node {
         deadline: Mono,
     ) -> Result<(), Failure> {
         let client = Client::Host(request, CallKind::Admin);
+        let (cx, replicas) = (&mut self.cx, &mut self.replicas);
         let (group, work) = match admin {
             Admin::ChangeReplicas { group, add, remove } => (group, Work::Change { add, remove }),
             Admin::Transfer { group, to } => (group, Work::Transfer { to }),
             Admin::Flush { group } => {
-                self.replicas.flush_for_client(&mut self.cx, request, group);
+                replicas.flush_for_client(cx, request, group);
                 return Ok(());
             }
             Admin::Recover {
@@ -34,7 +35,6 @@ impl Node {
                 recovery,
                 empty,
             } => {
-                let (cx, replicas) = (&mut self.cx, &mut self.replicas);
                 recovery::check(cx, &self.liveness, &self.map, group, &recovery)?;
                 recovery::begin(cx, replicas, &mut self.lifecycle, group, recovery, empty)?;
                 // The call is answered once the group has committed the new configuration.

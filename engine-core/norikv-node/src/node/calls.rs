@@ -67,6 +67,9 @@ impl Node {
             Call::Scan(scan) => self.scatter(|scans, cx, routes, requests| {
                 scans.start(cx, routes, requests, (request, source), scan, deadline)
             }),
+            Call::Namespace(call) => self.in_namespaces(|namespaces, env| {
+                namespaces.handle_call(env, (request, kind, source, deadline), *call)
+            })?,
             call => {
                 let memory = call.is_write_with_reads().then_some(WRITE_RESERVATION);
                 let (group, work) = calls::work_of(&self.cx, self.cluster_version(), call);
@@ -126,6 +129,7 @@ impl Node {
                 Action::Resolve(attempt) => {
                     self.coordinate(|coordinator, env| coordinator.resolve(env, id, attempt))
                 }
+                Action::Poll => self.in_namespaces(|namespaces, env| namespaces.poll(env, id)),
                 Action::Watch => {
                     let watch = Watch::of_peer(cx, replicas, id, &requests.table()[id]);
                     return self.watches.start(cx, replicas, watch);
@@ -235,13 +239,13 @@ impl Node {
                 let waiting = requests.finish_tick(group);
                 self.advance_all(waiting, &Action::after_tick(result));
             }
-            Client::Sweep => {
-                let next = self.sweeps.handle_answer(cx, group, answer(result));
-                self.start_all(next);
-            }
+            Client::Sweep => (self.sweeps).handle_answer(cx, requests, group, answer(result)),
             Client::Watch(watch) => {
                 self.watches
                     .handle_response(cx, replicas, watch, group, answer(result));
+            }
+            Client::Namespace(task) => {
+                self.in_namespaces(|all, env| all.handle_response(env, task, &pending, result));
             }
             Client::Map(task) => self.handle_map_answer(task, answer(result)),
             Client::Survey => self.handle_survey_answer(group, answer(result)),
@@ -271,19 +275,14 @@ impl Node {
     pub(super) fn fail_all(&mut self) {
         for id in self.requests.table().ids() {
             if let Some(pending) = self.requests.table().get(id) {
-                let failure = self.final_failure(pending.applied_so_far());
-                self.finish(id, Err(failure));
+                let (halted, applied) = (self.halted.as_ref(), pending.applied_so_far());
+                self.finish(id, Err(limits::final_failure(&self.cx, halted, applied)));
             }
         }
-        let failure = self.final_failure(Applied::No);
+        let failure = limits::final_failure(&self.cx, self.halted.as_ref(), Applied::No);
         self.watches.fail_all(&mut self.cx, &failure);
         self.repairs.fail_commands(&mut self.cx, &failure);
         self.verification.fail_commands(&mut self.cx, &failure);
-    }
-
-    /// The failure of every call after this node has halted or was removed from the cluster.
-    pub(super) fn final_failure(&self, applied: Applied) -> Failure {
-        limits::final_failure(&self.cx, self.halted.as_ref(), applied)
     }
 
     /// Retries the requests whose attempts are lost for this reason, or fails them if that is

@@ -1,7 +1,7 @@
 //! Handles the peers' connections, frames and gossip.
 
 use bytes::Bytes;
-use norikv_protocol::{Member, MemberState};
+use norikv_protocol::MemberState;
 use norikv_types::{NodeId, Term, Version};
 
 use super::Node;
@@ -16,24 +16,16 @@ use crate::wire::{Item, Reply, Request};
 
 impl Node {
     pub(super) fn drain_membership(&mut self) {
-        while let Some(member) = self.liveness.poll_change(&mut self.cx, &self.bootstrap) {
-            self.member_changed(member);
-        }
-    }
-
-    fn member_changed(&mut self, member: Member) {
-        let node = member.node;
-        match member.state {
-            MemberState::Faulty | MemberState::Left => {
-                self.liveness
-                    .mark_unreachable(&mut self.cx, &mut self.replicas, node);
+        while let Some(state) = (self.liveness).poll_change(
+            &mut self.cx,
+            &mut self.replicas,
+            &self.bootstrap,
+            &self.map,
+        ) {
+            if state == MemberState::Alive {
+                self.resume_all_parked();
             }
-            MemberState::Alive => self.resume_all_parked(),
-            MemberState::Suspect | MemberState::Unknown => {}
         }
-        self.cx.emit_event(Event::Member(member));
-        let members = self.liveness.members(&self.map);
-        self.cx.metrics.members(&members);
     }
 
     pub(super) fn peer_up(&mut self, peer: NodeId, introduction: Option<&Bytes>) {
@@ -160,15 +152,9 @@ impl Node {
     }
 
     fn handle_reply(&mut self, from: NodeId, reply: Reply) {
-        let Some((id, group)) = self.requests.awaiting(&self.cx, from, &reply) else {
-            return;
-        };
-        let Reply { leader, result, .. } = reply;
-        self.replicas.note_leader(group, leader);
-        if self.requests.note_relay(&self.cx, group, from, leader) {
-            self.resume_parked(group);
+        let (cx, replicas) = (&mut self.cx, &mut self.replicas);
+        if let Some((id, action)) = self.requests.accept_reply(cx, replicas, from, reply) {
+            self.advance(id, action);
         }
-        let action = self.requests.handle_reply(&mut self.cx, id, result.into());
-        self.advance(id, action);
     }
 }

@@ -145,6 +145,7 @@ impl Node {
         self.verification.note_applied(cx, replicas, group);
         self.sweeps.note_applied(cx, replicas, group, &entries);
         self.requests.note_applied(cx, replicas, group, results);
+        self.in_namespaces(|namespaces, env| namespaces.note_applied(env, group, &entries));
         while let Some(replica) = self.replicas.get_mut(group)
             && let Some((Version { term, index }, request)) = replica.pop_applied_proposal()
         {
@@ -179,6 +180,7 @@ impl Node {
         result: Result<Option<raft::Configuration>, PortError>,
         time: WallMs,
     ) {
+        self.namespaces.note_snapshot(&mut self.requests);
         if session.is_skip() {
             let result = result.map(|_| time);
             return match self.replicas.finish_skip(&mut self.cx, session, result) {

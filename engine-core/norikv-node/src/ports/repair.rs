@@ -7,6 +7,7 @@ use core::ops::Range;
 
 use bytes::Bytes;
 use norikv_protocol::SalvagePage;
+use norikv_protocol::namespace::Name;
 use norikv_types::{GroupId, LogIndex, Version};
 use serde::{Deserialize, Serialize};
 
@@ -30,7 +31,7 @@ pub struct RepairResponse {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Step {
     Inspect,
-    /// As `Inspect`, and the host adds the [`Content::Dependents`] from the log.
+    /// As `Inspect`, with what a discard would affect. The host adds the dependents from the log.
     Report,
     /// Copies the first piece of a peer's holes for which this replica is recent enough.
     Read(Vec<Hole>),
@@ -70,6 +71,11 @@ pub(crate) enum Content {
     Page(SalvagePage),
     /// The keys of unapplied writes that depend on the holes.
     Dependents(Vec<Bytes>),
+    /// Takes the place of `Dependents` if the holes reach into namespaces. From cluster version 6 on.
+    Losses {
+        dependents: Vec<Bytes>,
+        namespaces: Vec<Name>,
+    },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,7 +10,9 @@ use norikv_protocol::{Answer, Listing, Walk};
 use norikv_types::{GroupId, LogIndex, ShardId, Version, WallMs};
 use serde::{Deserialize, Serialize};
 
-use super::{PrefixSet, RepairRequest, RepairResponse, VerifyRequest, VerifyResponse};
+use super::{
+    NamespaceQuery, PrefixSet, RepairRequest, RepairResponse, VerifyRequest, VerifyResponse,
+};
 use crate::command::Decided;
 use crate::{Beginning, Chunk, DirectoryId, PortError};
 
@@ -494,6 +496,13 @@ pub enum Query {
         keys: Vec<Bytes>,
         /// Whether the values are left empty.
         keys_only: bool,
+    },
+    /// A lookup in the namespaces of a group. Answered by `Namespace`, or by `Internal`.
+    Namespace {
+        /// The group.
+        group: GroupId,
+        /// What to look up.
+        query: Box<NamespaceQuery>,
     },
 }
 

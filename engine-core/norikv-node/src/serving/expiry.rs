@@ -15,7 +15,7 @@ use nori_raft::{Entry, Payload};
 use norikv_protocol::{Answer, Failure, cluster_version};
 use norikv_types::{GroupId, Mono, Threshold, WallMs};
 
-use super::requests::{Client, NewRequest};
+use super::requests::{Client, NewRequest, Requests};
 use crate::base::context::Context;
 use crate::command::{Command, Operation};
 use crate::replicas::LocalReplicas;
@@ -85,33 +85,35 @@ impl Sweeps {
         &mut self,
         cx: &Context,
         replicas: &LocalReplicas,
-    ) -> Vec<NewRequest> {
+        requests: &mut Requests,
+    ) {
         if cx.now < self.next_round {
-            return Vec::new();
+            return;
         }
         self.next_round = cx.now + ROUND;
         self.by_group.retain(|group, sweep| {
             sweep.pending > 0 || replicas.led(*group).is_some() && sweep.is_due(WallMs(u64::MAX))
         });
         let share = self.share();
-        let start = |(group, sweep): (&GroupId, &mut Sweep)| {
-            let now = replicas.time_of(cx, *group);
-            (sweep.pending == 0 && sweep.is_due(now))
-                .then(|| request(cx, *group, sweep.read(now, share)))
-        };
-        self.by_group.iter_mut().filter_map(start).collect()
+        for (&group, sweep) in &mut self.by_group {
+            let now = replicas.time_of(cx, group);
+            if sweep.pending == 0 && sweep.is_due(now) {
+                requests.start_later(cx, request(cx, group, sweep.read(now, share)));
+            }
+        }
     }
 
     /// Continues a sweep with the result of its read, or of one of its entries.
     pub(crate) fn handle_answer(
         &mut self,
         cx: &Context,
+        requests: &mut Requests,
         group: GroupId,
         result: Result<Answer, Failure>,
-    ) -> Vec<NewRequest> {
+    ) {
         let share = self.share();
         let Some(sweep) = self.by_group.get_mut(&group) else {
-            return Vec::new();
+            return;
         };
         sweep.pending -= 1;
         sweep.has_failed |= result.is_err();
@@ -126,9 +128,9 @@ impl Sweeps {
             // A backlog does not wait for the next round.
             work.push(sweep.read(sweep.until, share));
         }
-        work.into_iter()
-            .map(|work| request(cx, group, work))
-            .collect()
+        for work in work {
+            requests.start_later(cx, request(cx, group, work));
+        }
     }
 
     /// How many timers a sweep fires in a group without writes.

@@ -79,6 +79,8 @@ pub(crate) fn check(
         | Call::ChangeMap(_)
         | Call::Cut(_)
         | Call::Leaders
+        // Its own limits give a rejection, and not a failure.
+        | Call::Namespace(_)
         | Call::SetLeaders(_) => {}
         Call::Scan(Scan {
             cursor, listing, ..

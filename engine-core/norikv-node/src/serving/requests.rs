@@ -31,6 +31,7 @@
 //! | `forwarding` | requests that are sent to peers, and those that come from them |
 //! | `relays` | reaches a leader through another node |
 //! | `reads` | lookups in the storage once a read index is applied |
+//! | `revisions` | stale reads of a namespace that must see what the node has reported |
 //! | `ticks` | reads that wait for their group's time to advance |
 //! | `locked`, `queue` | reads and writes that wait for a transaction's lock |
 //! | `pause` | writes that wait for a cut |
@@ -50,6 +51,7 @@ mod pending;
 mod queue;
 mod reads;
 mod relays;
+mod revisions;
 mod routing;
 mod table;
 mod ticks;
@@ -62,7 +64,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use nori_raft as raft;
-use norikv_protocol::{Failure, Source};
+use norikv_protocol::{Answer, Failure, Source};
 use norikv_types::{Applied, ErrorKind, GroupId, Mono, NodeId, Version};
 
 pub(crate) use self::action::Action;
@@ -76,6 +78,7 @@ pub(crate) use self::pending::{Client, PendingRequest, Stage};
 use self::queue::Queue;
 pub(crate) use self::reads::read_failure;
 use self::relays::Relay;
+use self::revisions::ReportedRevisions;
 pub(crate) use self::table::PendingRequests;
 use self::turns::TurnQueues;
 use super::locks::KnownLocks;
@@ -102,6 +105,7 @@ pub(crate) struct Requests {
     /// Reads that wait for a tick, which advances their group's replicated time.
     ticks: BTreeMap<GroupId, Vec<PendingId>>,
     pub(crate) locks: KnownLocks,
+    pub(crate) revisions: ReportedRevisions,
     queue: Queue,
     turns: TurnQueues,
     pub(crate) write_pauses: WritePauses,
@@ -209,11 +213,11 @@ impl Requests {
         None
     }
 
-    /// Makes a transaction or a cut wait for the module that runs it.
+    /// Makes a transaction, a cut or a renewal wait for the module that runs it.
     pub(crate) fn wait_in(&mut self, id: PendingId, stage: Stage) {
         assert!(matches!(
             stage,
-            Stage::Preparing(_) | Stage::Committing(_) | Stage::Cutting
+            Stage::Preparing(_) | Stage::Committing(_) | Stage::Cutting | Stage::Batched
         ));
         self.table.set_stage(id, stage);
     }
@@ -358,6 +362,7 @@ impl Requests {
                 _,
             )) => Action::Dispatch,
             Some((Stage::Changing, _)) => Action::Change,
+            Some((Stage::Polling, _)) => Action::Poll,
             // Timers are not cancelled, so the request may have moved on or ended.
             _ => Action::Wait,
         };
@@ -449,6 +454,11 @@ impl Requests {
                 }
                 _ => {}
             }
+        }
+        if let (Ok(Response::Answer(Answer::Namespace(response))), Client::Host(..)) =
+            (&result, pending.client)
+        {
+            self.revisions.note(&pending.work, response);
         }
         let stage = pending.stage;
         let pending = self.table.remove(id)?;

@@ -131,6 +131,16 @@ impl Watches {
         true
     }
 
+    /// Fails if this node may be missing writes of `group`.
+    pub(crate) fn check_freshness(
+        &mut self,
+        cx: &Context,
+        replicas: &LocalReplicas,
+        group: GroupId,
+    ) -> Result<(), Failure> {
+        (self.freshness).check(cx, replicas, &self.streams, [group].into_iter())
+    }
+
     /// Keeps entries while the storage applies them.
     pub(crate) fn begin_apply(&mut self, group: GroupId, entries: &Entries) {
         self.applying.push_back((group, entries.clone()));
@@ -268,10 +278,7 @@ impl Watches {
         watch.end_request(group);
         if !has_timed_out {
             self.handle_page(cx, replicas, id, result);
-        } else if let Err(failure) =
-            self.freshness
-                .check(cx, replicas, &self.streams, [group].into_iter())
-        {
+        } else if let Err(failure) = self.check_freshness(cx, replicas, group) {
             self.end(cx, id, Err(failure));
         } else {
             self.table.runnable.insert(id);

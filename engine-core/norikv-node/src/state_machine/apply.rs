@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 use nori_env::sync::Mutex;
 use nori_raft::{Entry, Payload};
-use norikv_placement::shard_for;
+use norikv_placement::{shard_for, shard_of};
 use norikv_protocol::WatchEvent;
 use norikv_types::{GroupId, LogIndex, ShardId, WallMs};
 
@@ -144,9 +144,9 @@ impl<'a, V: StateView> StateMachine<'a, V> {
         self.record
     }
 
-    /// The size of the changes so far, in bytes.
-    pub(crate) const fn bytes(&self) -> u64 {
-        self.changes.bytes()
+    /// Whether another entry may join a batch that should not grow much beyond `bytes_max`.
+    pub(crate) const fn has_room(&self, bytes_max: u64) -> bool {
+        self.changes.bytes() < bytes_max && self.changes.deleted_range().is_none()
     }
 
     pub(crate) fn finish(self) -> Executed {
@@ -181,6 +181,11 @@ impl<'a, V: StateView> StateMachine<'a, V> {
                 command.tracked && self.shards.contains(&walk.start.shard)
             }
             Operation::Expire { .. } => command.tracked,
+            Operation::Namespace { name, op } => {
+                idempotency_key.is_none()
+                    && op.is_valid()
+                    && self.shards.contains(&shard_of(name.as_str().as_bytes()))
+            }
             Operation::Put { .. }
             | Operation::Delete { .. }
             | Operation::Increment { .. }

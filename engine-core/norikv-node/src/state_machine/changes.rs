@@ -2,6 +2,7 @@
 
 use alloc::collections::BTreeMap;
 use core::iter;
+use core::ops::Range;
 
 use bytes::{Bytes, BytesMut};
 
@@ -15,10 +16,16 @@ use crate::PortError;
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
 pub(crate) struct Changes {
     by_key: BTreeMap<Bytes, Option<Bytes>>,
+    /// It is written first. Lookups do not see it, so the entry that sets it ends the batch.
+    deleted_range: Option<Range<Bytes>>,
     bytes: u64,
     /// Keys and values are cut from this buffer. It is used again once they are all dropped.
     buffer: BytesMut,
 }
+
+/// The change that [`Changes::replace`] has overwritten, if there was one.
+#[derive(Debug)]
+pub(super) struct Replaced(Option<Option<Bytes>>);
 
 impl Changes {
     /// Sets `key` to `value`.
@@ -48,6 +55,7 @@ impl Changes {
         }
         // Unlike `clear`, this keeps the map's root.
         while self.by_key.pop_last().is_some() {}
+        self.deleted_range = None;
         self.bytes = 0;
     }
 
@@ -55,6 +63,31 @@ impl Changes {
     pub(crate) fn delete(&mut self, key: Bytes) {
         self.bytes += key.len() as u64 + CHANGE_BYTES;
         self.by_key.insert(key, None);
+    }
+
+    /// Sets `key` to `value`, or removes it, in a way that [`restore`](Self::restore) can undo.
+    pub(super) fn replace(&mut self, key: Bytes, value: Option<Bytes>) -> Replaced {
+        self.bytes += (key.len() + value.as_ref().map_or(0, Bytes::len)) as u64 + CHANGE_BYTES;
+        Replaced(self.by_key.insert(key, value))
+    }
+
+    pub(super) fn restore(&mut self, key: Bytes, replaced: Replaced) {
+        match replaced.0 {
+            Some(change) => self.by_key.insert(key, change),
+            None => self.by_key.remove(&key),
+        };
+    }
+
+    /// Removes all keys in `range`. No later entry may join the batch.
+    pub(super) fn delete_range(&mut self, range: Range<Bytes>) {
+        self.bytes += (range.start.len() + range.end.len()) as u64 + CHANGE_BYTES;
+        self.by_key.retain(|key, _| !range.contains(key));
+        let before = self.deleted_range.replace(range);
+        assert!(before.is_none(), "a range deletion ends its batch");
+    }
+
+    pub(crate) const fn deleted_range(&self) -> Option<&Range<Bytes>> {
+        self.deleted_range.as_ref()
     }
 
     /// What `key` was changed to: `None` when it was not, `Some(None)` when it was removed.

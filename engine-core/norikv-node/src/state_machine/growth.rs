@@ -54,6 +54,14 @@ impl<V: StateView> StateMachine<'_, V> {
                 written_bytes: lock.stored_bytes,
             });
         }
+        // Even a put that replaces a value adds it to the history.
+        if let Operation::Namespace { op, .. } = &command.operation {
+            let bytes = op.may_store().into();
+            return Ok(Answer::Growth {
+                added_bytes: bytes,
+                written_bytes: bytes,
+            });
+        }
         let is_increment = matches!(command.operation, Operation::Increment { .. });
         let outcome = self.operate(command.operation)?;
         // Lookups find the old values again.

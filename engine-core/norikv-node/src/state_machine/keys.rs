@@ -17,6 +17,7 @@
 //! | `01 ‖ group u32 ‖ 08 ‖ index u64` | the lock that the entry at this index took |
 //! | `01 ‖ group u32 ‖ 09 ‖ index u64` | the commit record of the attempt whose lock had this index |
 //! | `01 ‖ group u32 ‖ 0a` | the discards of corrupt keys |
+//! | `01 ‖ group u32 ‖ 0b` and `0c` | the records of [namespaces](super::namespace) |
 //! | `02 ‖ shard u16 ‖ key` | a client's key |
 //! | `03 00 00 00 00 00 00 ‖ group u32` | the group's mark: the entry up to which the index has its keys |
 //! | `03 00 00 00 00 00 01 ‖ key` | a client's key in the index |
@@ -215,6 +216,14 @@ pub(crate) fn describe_lost(range: &Range<Bytes>) -> Option<Lost> {
     })
 }
 
+/// Whether `group` can go on without the records in `hole`. It can without some of its clients' data, but not
+/// without its sessions, locks or configuration. Nor can the cluster without its map.
+pub(crate) fn is_discardable(group: GroupId, hole: &Range<Bytes>) -> bool {
+    let namespaces = metadata(group, NAMESPACE_RECORD, &[])..metadata_range(group).end;
+    let is_in_namespaces = namespaces.start <= hole.start && hole.end <= namespaces.end;
+    group != GroupId::MAP && (is_in_namespaces || describe_lost(hole).is_some())
+}
+
 /// Every metadata record of `group`.
 pub(crate) fn metadata_range(group: GroupId) -> Range<Bytes> {
     let start = metadata(group, 0, &[]).slice(..METADATA_PREFIX_BYTES);
@@ -239,7 +248,7 @@ pub(crate) fn successor(prefix: &[u8]) -> Option<Vec<u8>> {
     Some(successor)
 }
 
-fn metadata(group: GroupId, kind: u8, rest: &[&[u8]]) -> Bytes {
+pub(super) fn metadata(group: GroupId, kind: u8, rest: &[&[u8]]) -> Bytes {
     let rest_bytes: usize = rest.iter().map(|part| part.len()).sum();
     let mut bytes = Vec::with_capacity(KIND_PREFIX_BYTES + rest_bytes);
     bytes.extend_from_slice(&kind_prefix(group, kind));
@@ -267,6 +276,8 @@ const QUEUE: u8 = 7;
 const LOCK: u8 = 8;
 const COMMIT_RECORD: u8 = 9;
 const DISCARDS: u8 = 10;
+pub(super) const NAMESPACE_HEAD: u8 = 11;
+pub(super) const NAMESPACE_RECORD: u8 = 12;
 const INDEX_MARK: u8 = 0;
 const INDEX_ENTRY: u8 = 1;
 

@@ -21,10 +21,10 @@ use crate::command::{Operation, Outcome};
 
 use super::ANSWER_BYTES_MAX;
 use super::apply::StateMachine;
-use super::keys;
 use super::owned::detach;
 use super::records::{StoredValue, decode_value, encode_removal, write_value};
 use super::view::StateView;
+use super::{keys, namespace};
 
 impl<V: StateView> StateMachine<'_, V> {
     /// Carries out an operation as the entry that is being executed.
@@ -74,6 +74,11 @@ impl<V: StateView> StateMachine<'_, V> {
                 writes,
             } => self.store_and_unlock(attempt, lock, writes),
             Operation::Forget(indexes) => Ok(self.forget(&indexes)),
+            Operation::Namespace { name, op } => {
+                let entry = (self.group, self.record);
+                let response = namespace::apply(self.view, &mut self.changes, entry, &name, *op)?;
+                Ok(Outcome::Namespace(response.into()))
+            }
         }
     }
 

@@ -8,6 +8,7 @@ use norikv_protocol::{Change, Condition, Expect, Step, Test};
 use norikv_types::{GroupId, WallMs};
 
 use super::keys::{data_key, timer_key};
+use super::namespace;
 use super::sessions::Sessions;
 use crate::command::{Command, Operation, Writes};
 
@@ -35,6 +36,7 @@ pub(crate) fn reads_only_cached(
         Operation::Execute { txn, .. } => txn
             .comparisons()
             .any(|comparison| matches!(comparison.test, Test::AbsentSince(_))),
+        Operation::Namespace { op, .. } => !namespace::is_predictable(op),
         Operation::Lock(lock) => lock.keys.iter().any(|access| access.needs_history),
         Operation::Edit { plan, .. } => plan
             .all_guards()
@@ -68,6 +70,7 @@ fn visit_lookups(group: GroupId, operation: &Operation, visit: &mut dyn FnMut(&[
     match operation {
         Operation::Commit(commit) => visit_timers(group, &commit.writes, visit),
         Operation::Finish { writes, .. } => visit_timers(group, writes, visit),
+        Operation::Namespace { name, op } => namespace::visit_lookups(group, name, op, visit),
         _ => {
             if !is_blind(operation) {
                 operation
@@ -98,7 +101,8 @@ fn is_blind(operation: &Operation) -> bool {
         | Operation::Expire { .. }
         | Operation::Execute { .. }
         | Operation::Lock(_)
-        | Operation::Abort(_) => false,
+        | Operation::Abort(_)
+        | Operation::Namespace { .. } => false,
         Operation::Tick
         | Operation::Commit(_)
         | Operation::Finish { .. }

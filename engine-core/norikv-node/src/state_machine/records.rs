@@ -299,7 +299,7 @@ pub(crate) fn decode_commit_record(key: &[u8], stored: &Bytes) -> Result<StoredC
     decode_exact(COMMIT_RECORD, key, stored)
 }
 
-fn encode<T: Serialize>(kind: u8, content: &T) -> Bytes {
+pub(super) fn encode<T: Serialize>(kind: u8, content: &T) -> Bytes {
     let mut bytes = Vec::with_capacity(1 + 6 * VARINT_BYTES_MAX);
     bytes.push(kind);
     match postcard::to_extend(content, bytes) {
@@ -317,7 +317,11 @@ fn write_head<T: Serialize>(kind: u8, numbers: &T, out: &mut BytesMut) {
     }
 }
 
-fn decode_exact<T: DeserializeOwned>(kind: u8, key: &[u8], stored: &[u8]) -> Result<T, PortError> {
+pub(super) fn decode_exact<T: DeserializeOwned>(
+    kind: u8,
+    key: &[u8],
+    stored: &[u8],
+) -> Result<T, PortError> {
     let body = stored.strip_prefix(&[kind]);
     match body.map(postcard::take_from_bytes) {
         Some(Ok((content, []))) => Ok(content),
@@ -357,6 +361,7 @@ const LOCK: u8 = 9;
 const COMMIT_RECORD: u8 = 10;
 /// Longest varint of 64 bits.
 const DISCARDS: u8 = 11;
+// 12 to 16 are in `namespace/records.rs`.
 const VARINT_BYTES_MAX: usize = 10;
 const HEAD_BYTES_MAX: usize = 1 + 3 * VARINT_BYTES_MAX;
 

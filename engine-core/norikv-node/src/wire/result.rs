@@ -12,7 +12,7 @@ use bytes::Bytes;
 use norikv_placement::ClusterMap;
 use norikv_protocol::{
     Answer, EditResult, Executed, Failure, GroupPosition, Page, Replicas, StepAnswer, Walked,
-    WatchEvent, WatchPage,
+    WatchEvent, WatchPage, namespace,
 };
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, NodeId, Version, WallMs};
 use serde::{Deserialize, Serialize};
@@ -50,6 +50,7 @@ enum WireAnswer {
     Cut(Vec<GroupPosition>),
     Internal(Bytes),
     Turn(bool),
+    Namespace(Box<namespace::Response>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -120,6 +121,7 @@ fn encode(answer: Answer) -> Result<WireAnswer, Failure> {
         Answer::Cut(positions) => WireAnswer::Cut(positions),
         Answer::Internal(bytes) => WireAnswer::Internal(bytes),
         Answer::Turn { granted } => WireAnswer::Turn(granted),
+        Answer::Namespace(response) => WireAnswer::Namespace(response),
         _ => {
             let why = "the peer protocol cannot encode this response";
             return Err(Failure::new(ErrorKind::Internal, Applied::Unknown, why));
@@ -169,6 +171,7 @@ fn decode(answer: WireAnswer) -> Answer {
         WireAnswer::Cut(positions) => Answer::Cut(positions),
         WireAnswer::Internal(bytes) => Answer::Internal(bytes),
         WireAnswer::Turn(granted) => Answer::Turn { granted },
+        WireAnswer::Namespace(response) => Answer::Namespace(response),
     }
 }
 

@@ -57,7 +57,7 @@ impl Inner {
         )
         .reusing(changes, events);
         let pinned = self.pins.awaited(group);
-        while machine.bytes() < BATCH_BYTES.get()
+        while machine.has_room(BATCH_BYTES.get())
             && let Some(entry) = entries.next()
         {
             decided.push(machine.execute(entry)?);
@@ -78,6 +78,9 @@ impl Inner {
         // The index takes at most as many bytes again.
         let bytes = usize::try_from(changes.bytes()).unwrap_or(0);
         let mut batch = WriteBatch::with_capacity(bytes + bytes.min(64 << 10));
+        if let Some(range) = changes.deleted_range() {
+            batch.delete_range(&range.start, &range.end);
+        }
         for (key, value) in changes.iter() {
             let value = value.map(|value| &**value);
             match value {

@@ -117,6 +117,11 @@ impl Inner {
                 limit,
             } => state_machine::due_timers(&self.view(&[*group]), *group, from, *until, *limit)
                 .map(|timers| self.without_unreadable_timers(timers, *until)),
+            Query::Namespace { group, query } => {
+                self.read_with_locks(&[*group], Covered::Keys(&[]), &|view| {
+                    state_machine::namespace::query(view, *group, query)
+                })
+            }
             Query::Position { group, prefix } => self.position(*group, prefix),
             Query::Growth {
                 group,
@@ -154,6 +159,11 @@ impl Inner {
             } if keys.len() <= 32 => self.read_in_memory(*group, Covered::Keys(keys), |view| {
                 state_machine::get_group(view, *group, keys, *keys_only)
             }),
+            Query::Namespace { group, query } if query.lookup.is_point() => {
+                self.read_in_memory(*group, Covered::Keys(&[]), |view| {
+                    state_machine::namespace::query(view, *group, query)
+                })
+            }
             // All watches of a peer wait for this, so it must not queue behind scans.
             Query::Changes { .. } => self.query(query).ok(),
             _ => None,

@@ -89,7 +89,8 @@ impl Inner {
 
     fn take_step(&self, group: GroupId, step: &Step) -> Result<Content, PortError> {
         match step {
-            Step::Inspect | Step::Report | Step::CopyOrigins(_) => {}
+            Step::Inspect | Step::CopyOrigins(_) => {}
+            Step::Report => return self.writer(group)?.report_namespaces(),
             Step::Read(holes) => return self.copy_for_peer(group, holes),
             Step::Patch(copy) if !copy.is_complete => self.writer(group)?.adopt_records(copy)?,
             Step::Patch(copy) => self.rewrite(group, copy.range.clone(), Fill::Copy(copy))?,

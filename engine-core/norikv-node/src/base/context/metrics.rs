@@ -5,6 +5,7 @@ use core::time::Duration;
 
 use nori_observe::{Counter, Error, Gauge, Histogram, Meter};
 use nori_raft as raft;
+use norikv_protocol::namespace::Action;
 use norikv_protocol::{Answer, Call, Failure, Member, MemberState};
 use norikv_types::{ErrorKind, GroupId, LogIndex};
 
@@ -320,6 +321,12 @@ impl CallKind {
             Call::Transact(_) | Call::Edit(_) | Call::Execute(_) => Self::Transaction,
             // Both wait by design, so they must not count as slow requests.
             Call::Watch(_) | Call::Turn(_) => Self::Watch,
+            Call::Namespace(request) => match &request.action {
+                Action::Poll(_) => Self::Watch,
+                Action::Read(read) | Action::SerializableRead(read) if read.is_point() => Self::Get,
+                Action::Read(_) | Action::SerializableRead(_) => Self::Scan,
+                _ => Self::Transaction,
+            },
             _ => Self::Admin,
         }
     }

@@ -2,7 +2,7 @@
 
 use norikv_types::WallMs;
 
-use super::{Head, Time, Written, take};
+use super::{Family, Head, Time, Written, take};
 
 pub(super) const FORMAT: u8 = 2;
 
@@ -12,7 +12,7 @@ pub(super) fn read(rest: &mut &[u8]) -> Option<Head> {
         since: None,
         tenant: None,
         tracked: false,
-        is_format_6: false,
+        family: Family::Keys,
     })
 }
 

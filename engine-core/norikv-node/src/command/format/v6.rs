@@ -2,13 +2,13 @@
 //!
 //! It has the operations of transactions, and only those. All other commands keep their format.
 
-use super::{Head, Written, v5};
+use super::{Family, Head, Written, v5};
 
 pub(super) const FORMAT: u8 = 6;
 
 pub(super) fn read(rest: &mut &[u8]) -> Option<Head> {
     let mut head = v5::read(rest)?;
-    head.is_format_6 = true;
+    head.family = Family::Transactions;
     Some(head)
 }
 

@@ -4,7 +4,7 @@
 //! |---|---|---|
 //! | `Intact` | no replica has a hole, or is frozen | not needed |
 //! | `Repairing` | the furthest replica is intact, or may still get a copy | not allowed |
-//! | `OwnRecordsLost` | what is lost is not only clients' keys | of no use |
+//! | `OwnRecordsLost` | what is lost is not only clients' keys and namespaces | of no use |
 //! | `Lost` | no replica has the keys in the furthest replica's holes | allowed |
 //!
 //! **Invariant: the verdict is `Lost` only if the furthest replica has exhausted its holes and no report shows a
@@ -18,12 +18,12 @@ use alloc::vec::Vec;
 use core::cmp::Reverse;
 
 use norikv_placement::shard_of;
-use norikv_protocol::{Corruption, CorruptionState, SalvagePage};
+use norikv_protocol::{Corruption, CorruptionState, Lost, SalvagePage};
 use norikv_types::{GroupId, LogIndex, NodeId};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::ports::repair::{Content, StoredState};
-use crate::state_machine::{Discards, data_key, describe_lost};
+use crate::state_machine::{Discards, data_key, describe_lost, is_discardable};
 use crate::wire::{Activity, ReplicaReport};
 
 /// The reports of the nodes that have a replica.
@@ -51,13 +51,21 @@ pub(super) fn judge(group: GroupId, reports: &Reports) -> Corruption {
     let holes = || state.holes.iter().map(|hole| &hole.range);
     corruption.state = classify(group, reports, node);
     corruption.lost = holes().filter_map(describe_lost).collect();
-    if let Content::Dependents(keys) = &reports[&node].stored.content {
-        corruption.dependents.clone_from(keys);
-    }
-    // The confirmation covers the group and every bound, so it cannot permit the loss of any other key.
-    let bounds = holes().flat_map(|range| [&range.start, &range.end]);
+    let (dependents, namespaces) = match &reports[&node].stored.content {
+        Content::Dependents(dependents) => (&dependents[..], &[][..]),
+        Content::Losses {
+            dependents,
+            namespaces,
+        } => (&dependents[..], &namespaces[..]),
+        _ => Default::default(),
+    };
+    corruption.dependents = dependents.to_vec();
+    (corruption.lost).extend(namespaces.iter().cloned().map(Lost::Namespace));
+    // The confirmation covers the group, every bound and every name, so it cannot permit any other loss.
+    let bounds = holes().flat_map(|range| [&range.start[..], &range.end[..]]);
+    let parts = bounds.chain(namespaces.iter().map(|name| name.as_str().as_bytes()));
     corruption.confirmation =
-        bounds.fold(group.0.into(), |hash, bound| xxh3_64_with_seed(bound, hash));
+        parts.fold(group.0.into(), |hash, part| xxh3_64_with_seed(part, hash));
     corruption
 }
 
@@ -84,11 +92,8 @@ fn classify(group: GroupId, reports: &Reports, furthest: NodeId) -> CorruptionSt
     if may_heal && !is_interrupted {
         return CorruptionState::Repairing;
     }
-    // A group can go on without some of its clients' keys, but not without its sessions, locks or
-    // configuration. Nor can the cluster without its map.
-    let has_only_client_keys =
-        (state.holes.iter()).all(|hole| describe_lost(&hole.range).is_some());
-    if group != GroupId::MAP && state.can_start && has_only_client_keys {
+    let has_only_client_data = (state.holes.iter()).all(|hole| is_discardable(group, &hole.range));
+    if group != GroupId::MAP && state.can_start && has_only_client_data {
         CorruptionState::Lost
     } else {
         CorruptionState::OwnRecordsLost

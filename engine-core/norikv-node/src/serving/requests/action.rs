@@ -40,6 +40,8 @@ pub(crate) enum Action {
     Change,
     /// Start it as a watch.
     Watch,
+    /// Look for changes of its namespace.
+    Poll,
     /// Start it as a scan of its groups.
     Scatter,
     /// Make it wait for the next term round.

@@ -99,7 +99,7 @@ impl Requests {
     }
 
     /// Handles a peer's `result` for a forwarded request.
-    pub(crate) fn handle_reply(
+    pub(super) fn handle_reply(
         &mut self,
         cx: &mut Context,
         id: PendingId,

@@ -17,7 +17,7 @@ use core::ops::ControlFlow::Break;
 use core::time::Duration;
 
 use norikv_protocol::{Answer, Failure};
-use norikv_types::{Applied, ErrorKind, GroupId, NodeId, Threshold};
+use norikv_types::{Applied, ErrorKind, NodeId, Threshold};
 
 use super::pending::{Client, PendingRequest, Stage};
 use super::{Action, NewRequest, Requests};
@@ -110,7 +110,7 @@ impl Requests {
         if let Break(action) = self.admit(cx, id, to) {
             return action;
         }
-        if liveness.is_congested(to) {
+        if liveness.is_congested(to) && !self.table[id].work.is_lease_upkeep() {
             return self.wait_for_link(cx, id);
         }
         self.send(cx, id, to);
@@ -230,18 +230,29 @@ impl Requests {
         Some(self.table.insert(pending))
     }
 
-    /// The request that waits for this reply, and its group.
-    pub(crate) fn awaiting(
-        &self,
-        cx: &Context,
+    /// Handles a peer's reply. Returns the request that waits for it, and what to do with that.
+    pub(crate) fn accept_reply(
+        &mut self,
+        cx: &mut Context,
+        replicas: &mut LocalReplicas,
         from: NodeId,
-        reply: &Reply,
-    ) -> Option<(PendingId, GroupId)> {
+        reply: Reply,
+    ) -> Option<(PendingId, Action)> {
         let id = self.table.by_token(reply.token)?;
         let pending = self.table.get(id)?;
+        let group = pending.group;
         // Tokens start again after a restart, so the boot number must match too.
         let is_asked = matches!(pending.stage, Stage::Forwarded { to, .. } if to == from);
-        (is_asked && reply.boot == cx.config.boot).then_some((id, pending.group))
+        if !is_asked || reply.boot != cx.config.boot {
+            return None;
+        }
+        replicas.note_leader(group, reply.leader);
+        if self.note_relay(cx, group, from, reply.leader) {
+            for parked in self.table.parked(group) {
+                self.defer(parked, Action::Resume);
+            }
+        }
+        Some((id, self.handle_reply(cx, id, reply.result.into())))
     }
 }
 

@@ -77,6 +77,7 @@ pub(crate) fn response_of(outcome: &Outcome) -> Result<Response, Failure> {
             walked: walked.clone(),
         }),
         Outcome::Executed(executed) => Ok(Answer::Executed(executed.clone())),
+        Outcome::Namespace(response) => Ok(Answer::Namespace(response.clone())),
         Outcome::Refused(refusal) => Err((*refusal).into()),
         Outcome::Blocked { .. }
         | Outcome::Locked(_)

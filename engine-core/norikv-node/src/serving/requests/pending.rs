@@ -16,11 +16,11 @@ use super::corruption::Detour;
 use crate::RequestId;
 use crate::base::context::Context;
 use crate::base::context::metrics::CallKind;
-use crate::base::ids::{MapTaskId, RoundId, ScanId, TaskId, WatchId};
+use crate::base::ids::{MapTaskId, NamespaceTask, RoundId, ScanId, TaskId, WatchId};
 use crate::disk::space::Growth;
 use crate::replicas::LocalReplica;
 use crate::reservation::Pool;
-use crate::wire::Work;
+use crate::wire::{ReadRole, Work};
 
 /// One piece of work for one group.
 #[derive(Debug)]
@@ -98,6 +98,7 @@ impl PendingRequest {
                 // Cuts limit their own rate, and turns need neither the log nor the storage.
                 (None, _) | (_, Work::Cut(_) | Work::Turn(_)) => Ticket::NotNeeded,
                 (_, work) if work.is_local() => Ticket::NotNeeded,
+                (_, Work::Namespace(read)) if read.role != ReadRole::Request => Ticket::NotNeeded,
                 (Some(source), _) => Ticket::Needed(source),
             },
             source,
@@ -151,6 +152,7 @@ impl PendingRequest {
             Stage::Proposed
             | Stage::Appended(_)
             | Stage::Forwarded { .. }
+            | Stage::Batched
             | Stage::Committing(_) => Applied::Unknown,
             _ if self.may_be_applied => Applied::Unknown,
             _ => Applied::No,
@@ -199,6 +201,8 @@ pub(crate) enum Client {
     Watch(WatchId),
     /// The leader's sweep of the group's timers.
     Sweep,
+    /// A task of the namespaces.
+    Namespace(NamespaceTask),
     /// A task of the cluster's map.
     Map(MapTaskId),
     /// The leader of the map's group, which collects the members of all groups.
@@ -234,6 +238,10 @@ pub(crate) enum Stage {
     Reading,
     /// A scan of several groups waits for their pages, or for a term round.
     Gathering,
+    /// A poll waits for its lookup, or for a change of its namespace.
+    Polling,
+    /// A renewal of leases waits for the batch that carries it.
+    Batched,
     /// Waits for a tick, which advances the replicated time.
     AwaitsTick,
     /// A change of the replicas or the leader waits for its next step.

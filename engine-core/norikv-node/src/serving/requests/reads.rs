@@ -28,11 +28,11 @@ use crate::disk::space::Growth;
 use crate::error::AWAITS_REBUILD;
 use crate::io::Output;
 use crate::membership::liveness::Liveness;
-use crate::ports::Query;
+use crate::ports::{NamespaceQuery, Query};
 use crate::replicas::LocalReplicas;
 use crate::response::Response;
 use crate::serving::limits::share_bytes;
-use crate::wire::{PauseOrder, Work};
+use crate::wire::{PauseOrder, ReadRole, Work};
 use crate::{PortError, ReadToken};
 
 impl Requests {
@@ -164,6 +164,15 @@ impl Requests {
                 until: *until,
                 limit: *limit,
             },
+            Work::Namespace(read) if read.role == ReadRole::Poll => {
+                self.table.set_stage(id, Stage::Polling);
+                return Action::Poll;
+            }
+            Work::Namespace(read) => {
+                let (lookup, now) = (read.lookup.clone(), replicas.time_of(cx, group));
+                let query = Box::new(NamespaceQuery { lookup, now });
+                Query::Namespace { group, query }
+            }
             Work::Watch { .. } | Work::WatchWithExpiries { .. } | Work::CatchUp(_) => {
                 self.table.set_stage(id, Stage::Reading);
                 return Action::Watch;
@@ -250,6 +259,7 @@ impl Requests {
         }
         Some(match result {
             Ok(answer) if self.needs_tick(cx, replicas, id, &answer) => Action::Tick,
+            Ok(Answer::Namespace(response)) => self.handle_namespace_lookup(id, response),
             Ok(answer) => Action::Finish(Response::decode(answer)),
             Err(failure) if is_unreadable(&failure) => {
                 self.avoid_corruption(cx, replicas, liveness, id, failure)

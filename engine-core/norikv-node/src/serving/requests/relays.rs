@@ -50,7 +50,7 @@ impl Requests {
 
     /// Notes the leader that `via` named in a reply. A node that knows the leader becomes the
     /// relay. Returns whether `via` did, so that the group's parked requests can resume.
-    pub(crate) fn note_relay(
+    pub(super) fn note_relay(
         &mut self,
         cx: &Context,
         group: GroupId,

@@ -52,7 +52,9 @@ impl Requests {
             return Action::Expire;
         }
         // The reply to a congested peer could be dropped, so do not start its request yet.
-        if matches!(pending.client, Client::Peer { node, .. } if liveness.is_congested(node)) {
+        if matches!(pending.client, Client::Peer { node, .. } if liveness.is_congested(node))
+            && !pending.work.is_lease_upkeep()
+        {
             #[cfg(feature = "mutants")]
             if mutants::drops_congested_answer() {
                 return Action::Wait;
@@ -68,6 +70,7 @@ impl Requests {
         let is_leader_duty = match pending.client {
             // Any replica may ask for a tick or release a lock, so these writes are forwarded.
             Client::Internal | Client::Placing => !pending.work.is_write(),
+            Client::Namespace(task) => task.is_leader_duty(),
             client => client == Client::Sweep,
         };
         if is_leader_duty && !leads {
@@ -279,6 +282,7 @@ impl Requests {
             | Work::Count { consistency, .. }
             | Work::ScanShards { consistency, .. }
             | Work::Confirm(consistency) => consistency,
+            Work::Namespace(ref read) => read.consistency,
         };
         let mode = match consistency {
             Consistency::Lease if cx.config.raft.lease_reads => raft::ReadMode::Lease,

@@ -73,7 +73,8 @@ impl Plan {
             | Operation::Commit(_)
             | Operation::Abort(_)
             | Operation::Finish { .. }
-            | Operation::Forget(_) => return None,
+            | Operation::Forget(_)
+            | Operation::Namespace { .. } => return None,
         };
         let mut participants = participants_of(cx, &txn);
         // The coordinator group needs space for all writes, since it keeps the commit record. It may

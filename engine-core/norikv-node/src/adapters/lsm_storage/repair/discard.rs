@@ -14,6 +14,8 @@
 //! 3. The record that ends the discard is written last, and a flush keeps the order of the writes. A crash
 //!    before it leaves a frozen replica, with some or none of the keys deleted. A new discard deletes the rest.
 
+use alloc::vec::Vec;
+
 use nori_env::sync::Ordering;
 use nori_lsm::WriteBatch;
 use norikv_types::{GroupId, LogIndex};
@@ -21,12 +23,14 @@ use norikv_types::{GroupId, LogIndex};
 use super::super::condition::Condition;
 use super::super::errors::from_read;
 use super::super::indexer::IndexState;
+use super::super::lsm_view::LsmView;
 use super::rewrite::Fill;
 use super::{Inner, Writer, rejected};
 use crate::PortError;
-use crate::ports::repair::Hole;
+use crate::ports::repair::{Content, Hole};
+use crate::state_machine::namespace::{Casualty, casualties};
 use crate::state_machine::{
-    Discards, GroupState, describe_lost, discards_key, encode_discards, index_mark_key,
+    Discards, GroupState, discards_key, encode_discards, index_mark_key, is_discardable,
 };
 
 impl Inner {
@@ -50,12 +54,12 @@ impl Inner {
         holes: &[Hole],
     ) -> Result<(), PortError> {
         // A rebuild has no holes, so it may be of the map too.
-        let has_client_keys =
-            |hole: &Hole| group != GroupId::MAP && describe_lost(&hole.range).is_some();
-        if !holes.iter().all(has_client_keys) {
+        if !holes.iter().all(|hole| is_discardable(group, &hole.range)) {
             return Err(rejected(group, "only clients' keys can be discarded"));
         }
         self.frozen_writer(group, discard)?.invalidate_index()?;
+        // Before any single record is deleted, so that no crash leaves a namespace with gaps.
+        self.frozen_writer(group, discard)?.drop_namespaces(holes)?;
         // A hole outside of these stays: the operator has not confirmed its loss.
         for hole in holes {
             self.rewrite(group, hole.range.clone(), Fill::Nothing { discard })?;
@@ -84,6 +88,34 @@ impl Inner {
 }
 
 impl Writer<'_> {
+    /// Names the namespaces that a discard would drop.
+    pub(super) fn report_namespaces(&self) -> Result<Content, PortError> {
+        let casualties = self.casualties(&self.disjoint_holes())?;
+        if casualties.is_empty() {
+            return Ok(Content::None);
+        }
+        Ok(Content::Losses {
+            dependents: Vec::new(),
+            namespaces: casualties.into_iter().map(|it| it.name).collect(),
+        })
+    }
+
+    fn drop_namespaces(&self, holes: &[Hole]) -> Result<(), PortError> {
+        let mut batch = WriteBatch::new();
+        for Casualty { records, head, .. } in self.casualties(holes)? {
+            batch.delete_range(&records.start, &records.end);
+            batch.put(&head.0, &head.1);
+        }
+        if batch.is_empty() {
+            return Ok(());
+        }
+        self.write(batch)
+    }
+
+    fn casualties(&self, holes: &[Hole]) -> Result<Vec<Casualty>, PortError> {
+        casualties(&LsmView::of_writer(&self.storage.lsm), self.group, holes)
+    }
+
     /// Stores `discards`, and makes all earlier writes durable before anyone can see or report it.
     fn store(self, discards: Discards) -> Result<(), PortError> {
         let (lsm, replica) = (&self.storage.lsm, self.storage.replica(self.group));

@@ -21,6 +21,7 @@ use crate::base::context::Context;
 use crate::base::ids::PendingId;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
+use crate::command::Command;
 use crate::wire::Work;
 
 /// Requests whose bytes cost about the same.
@@ -30,6 +31,8 @@ pub(super) enum Class {
     Scan,
     SmallWrite,
     LargeWrite,
+    /// A write to a namespace that may visit many keys. Its size says nothing about its cost.
+    WideWrite,
 }
 
 /// All amounts are *costs*: the bytes of a request and of its response, plus an overhead.
@@ -51,6 +54,8 @@ pub(super) struct Gate {
 /// One tenant at a gate.
 #[derive(Debug, Default)]
 struct Share {
+    /// That of the gate's class.
+    overhead: u64,
     /// The number of its requests in progress, and the size of their commands.
     slots: u64,
     slot_bytes: u64,
@@ -75,9 +80,11 @@ impl Class {
     pub(super) fn of(work: &Work) -> Self {
         match (work, work.command()) {
             (Work::Get { .. } | Work::GetGroup { .. }, _) => Self::Get,
+            (Work::Namespace(read), _) if read.lookup.is_point() => Self::Get,
             (_, None) => Self::Scan,
-            (_, Some(command)) if command.len() <= SMALL_WRITE_BYTES_MAX.get() => Self::SmallWrite,
-            (_, Some(_)) => Self::LargeWrite,
+            (_, Some(command)) if Command::is_wide(command) => Self::WideWrite,
+            (_, Some(_)) if is_large(work) => Self::LargeWrite,
+            (_, Some(_)) => Self::SmallWrite,
         }
     }
 
@@ -87,6 +94,16 @@ impl Class {
             Self::Scan => "scans",
             Self::SmallWrite => "small writes",
             Self::LargeWrite => "large writes",
+            Self::WideWrite => "writes to ranges of keys",
+        }
+    }
+
+    /// The cost of a request besides its bytes.
+    const fn overhead(self) -> u64 {
+        match self {
+            Self::Get | Self::Scan | Self::SmallWrite | Self::LargeWrite => 256,
+            // Cheap ones open the window, and the next may each block the applier for a long time.
+            Self::WideWrite => WINDOW_MAX / WIDE_WRITES_MAX,
         }
     }
 }
@@ -118,7 +135,7 @@ impl Gate {
     pub(super) fn enter(&mut self, cx: &Context, tenant: Tenant, work: &Work) -> Slot {
         let share = self.share(tenant);
         let request_bytes = request_bytes(work);
-        let cost = OVERHEAD + request_bytes + share.response_bytes;
+        let cost = share.overhead + request_bytes + share.response_bytes;
         share.slots += 1;
         share.slot_bytes += request_bytes;
         share.entered_at = cx.now;
@@ -145,7 +162,7 @@ impl Gate {
         let after = share.in_progress();
         self.in_progress = self.in_progress - before + after;
         if let Some(bytes) = response_bytes {
-            let actual_cost = OVERHEAD + slot.request_bytes + bytes;
+            let actual_cost = self.class.overhead() + slot.request_bytes + bytes;
             self.served = (self.recently_served(cx) + actual_cost).min(WINDOW_MAX);
             self.served_at = cx.now;
         }
@@ -218,8 +235,9 @@ impl Gate {
             response_bytes: match self.class {
                 Class::Get => 2 << 10,
                 Class::Scan => 32 << 10,
-                Class::SmallWrite | Class::LargeWrite => 0,
+                Class::SmallWrite | Class::LargeWrite | Class::WideWrite => 0,
             },
+            overhead: self.class.overhead(),
             ..Share::default()
         })
     }
@@ -227,20 +245,24 @@ impl Gate {
 
 impl Share {
     const fn in_progress(&self) -> u64 {
-        self.slot_bytes + self.slots * (OVERHEAD + self.response_bytes)
+        self.slot_bytes + self.slots * (self.overhead + self.response_bytes)
     }
 
     /// Its work in progress, with one more request like its latest.
     const fn needed(&self) -> u64 {
-        self.in_progress() + OVERHEAD + self.request_bytes + self.response_bytes
+        self.in_progress() + self.overhead + self.request_bytes + self.response_bytes
     }
+}
+
+pub(super) fn is_large(work: &Work) -> bool {
+    (work.command()).is_some_and(|command| command.len() > SMALL_WRITE_BYTES_MAX.get())
 }
 
 pub(super) fn request_bytes(work: &Work) -> u64 {
     work.command().map_or(0, |command| command.len() as u64)
 }
 
-const OVERHEAD: u64 = 256;
 const SMALL_WRITE_BYTES_MAX: Threshold<usize> = Threshold::new("node_small_write_bytes", 4 << 10);
 /// More would only wait for the send windows.
 const WINDOW_MAX: u64 = 8 << 20;
+const WIDE_WRITES_MAX: u64 = 16;

@@ -37,7 +37,7 @@ use core::ops::Bound::{Excluded, Unbounded};
 use core::ops::ControlFlow::{self, Break, Continue};
 
 use norikv_placement::Tenant;
-use norikv_protocol::{Failure, Source, Txn};
+use norikv_protocol::{Failure, Source, Txn, namespace};
 use norikv_types::Threshold;
 
 use super::fair_queue::FairQueue;
@@ -217,6 +217,18 @@ impl Requests {
                 let bytes = u64::from(bytes_max).min(item_bytes * u64::from(limit));
                 Reservation::new(Pool::PageLookups, bytes.max(item_bytes))
             }
+            Query::Namespace { ref query, .. } => {
+                let read = query.lookup.client_read();
+                let pool = if query.lookup.is_point() {
+                    Pool::ValueLookups
+                } else {
+                    Pool::PageLookups
+                };
+                match read.map_or(0, namespace::Read::response_bytes_max) {
+                    0 => return Continue(()),
+                    bytes => Reservation::new(pool, bytes),
+                }
+            }
             _ => return Continue(()),
         };
         let pending = &self.table[id];
@@ -282,6 +294,12 @@ impl Requests {
                 | Work::Coordinate { .. },
                 Ok(Response::Answer(answer)),
             ) => charged_bytes(cx, memory_bytes(answer)),
+            // A feed has one page at a time, and all its watchers wait for that.
+            (Client::Host(..), Work::Namespace(read), Ok(Response::Answer(answer)))
+                if !read.is_essential() =>
+            {
+                charged_bytes(cx, memory_bytes(answer))
+            }
             _ => 0,
         };
         let has_room = pending.reservation().is_some() || !self.is_full(cx, Pool::Responses);

@@ -26,7 +26,7 @@ use norikv_protocol::cluster_version;
 use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
 use super::Ticket;
-use super::gate::{Class, request_bytes};
+use super::gate::{Class, is_large, request_bytes};
 use crate::base::context::Context;
 use crate::base::ids::PendingId;
 use crate::command::Command;
@@ -189,7 +189,9 @@ impl Requests {
             return Continue(());
         };
         let (storage, work) = (&mut self.admission.storage, &pending.work);
-        let behind = (gate.class == Class::LargeWrite)
+        let is_paced =
+            gate.class == Class::LargeWrite || (gate.class == Class::WideWrite && is_large(work));
+        let behind = is_paced
             .then(|| storage.node_behind(cx, pending.group, work))
             .flatten();
         let Some(node) =

@@ -1,0 +1,146 @@
+//! The operations on a namespace.
+//!
+//! **Invariant: variants are only appended.** A variant's position is its tag in the log.
+
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use norikv_protocol::namespace::{LeaseId, Position, Step, Write, limits};
+use norikv_types::WallMs;
+use serde::{Deserialize, Serialize};
+
+use super::encoded::operation_of;
+use super::operation::Kind;
+use super::{Command, Operation, Purpose};
+
+/// What an [`Operation::Namespace`] does.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum NamespaceOp {
+    /// A request of a client or an operator.
+    Write(Write),
+    /// Gives leases their full time to live again.
+    Renew(Vec<LeaseId>),
+    /// Ends the leases that still have these deadlines. It may leave the last ones for another entry.
+    /// Only a leader makes it.
+    Expire(Vec<LeaseTimer>),
+    /// Deletes history. Only a leader makes it.
+    Sweep(Sweep),
+}
+
+/// A lease, and the time at which it is due to end.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct LeaseTimer {
+    /// In the group's time.
+    pub deadline: WallMs,
+    /// The lease.
+    pub lease: LeaseId,
+}
+
+/// The records that a run of changes has made unnecessary. Replicas delete them without reading.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Sweep {
+    /// The first of the changes. The entry does nothing unless the last sweep ended here.
+    pub from: Position,
+    /// The change after the last.
+    pub to: Position,
+    /// The versions that the changes have replaced or deleted.
+    pub replaced: Vec<Position>,
+    /// The changes that are deletions, with their keys.
+    pub deletions: Vec<(Position, Bytes)>,
+    /// What all these count for in the namespace's size.
+    pub bytes: u64,
+}
+
+impl NamespaceOp {
+    /// Whether it may add data, and so must wait while a disk is full.
+    pub(crate) fn may_store(&self) -> bool {
+        match self {
+            Self::Write(Write::Txn(txn)) => txn.steps().any(|step| matches!(step, Step::Put(_))),
+            Self::Write(write) => matches!(write, Write::Grant { .. } | Write::Load(_)),
+            Self::Renew(_) | Self::Expire(_) | Self::Sweep(_) => false,
+        }
+    }
+
+    /// Whether a client's write may cost far more than its size suggests.
+    pub(crate) fn is_wide(&self) -> bool {
+        let keeps_value = |step: &Step| matches!(step, Step::Put(put) if put.value.is_none());
+        match self {
+            Self::Write(Write::Txn(txn)) => !txn.is_point() || txn.steps().any(keeps_value),
+            Self::Write(write) => matches!(write, Write::Revoke(_) | Write::Open { .. }),
+            // Each of these has a bounded number in flight.
+            Self::Renew(_) | Self::Expire(_) | Self::Sweep(_) => false,
+        }
+    }
+
+    /// Whether it is within the limits that bound the work of an entry.
+    pub(crate) fn is_valid(&self) -> bool {
+        let items_max = Sweep::CHANGES_MAX as usize;
+        match self {
+            Self::Write(write) => write.check().is_ok(),
+            Self::Renew(leases) => leases.len() <= limits::RENEWALS,
+            Self::Expire(timers) => timers.len() <= LeaseTimer::PER_ENTRY_MAX as usize,
+            Self::Sweep(sweep) => {
+                sweep.replaced.len() <= items_max
+                    && sweep.deletions.len() <= items_max
+                    && (sweep.deletions.iter()).all(|(_, key)| key.len() <= limits::KEY_BYTES)
+            }
+        }
+    }
+
+    /// The purpose of an operation with these encoded `fields`.
+    pub(super) fn purpose(fields: &[u8]) -> Purpose {
+        const WRITE_TAG: u32 = 0;
+        match postcard::take_from_bytes::<(&[u8], u32)>(fields) {
+            Ok(((_, WRITE_TAG), _)) | Err(_) => Purpose::Write,
+            Ok(_) => Purpose::Upkeep,
+        }
+    }
+}
+
+impl LeaseTimer {
+    pub(crate) const PER_ENTRY_MAX: u32 = 256;
+
+    /// No timer with this `deadline` is stored before it.
+    pub(crate) const fn first_at(deadline: WallMs) -> Self {
+        Self { deadline, lease: 0 }
+    }
+
+    /// No timer is stored between this one and the result. Ids are stored as unsigned numbers.
+    pub(crate) const fn successor(self) -> Self {
+        match self.lease {
+            -1 => Self::first_at(WallMs(self.deadline.0.saturating_add(1))),
+            lease => Self {
+                lease: lease.wrapping_add(1),
+                ..self
+            },
+        }
+    }
+}
+
+impl Sweep {
+    /// The changes that one sweep covers.
+    pub(crate) const CHANGES_MAX: u32 = 8_192;
+}
+
+impl Command {
+    /// The namespace of an encoded command, if it has one.
+    pub(crate) fn namespace_of(encoded: &[u8]) -> Option<&str> {
+        // Every native write comes here, so it should pay only for this comparison.
+        if encoded.first() != Some(&super::format::NAMESPACE_FORMAT) {
+            return None;
+        }
+        let (_, fields) = operation_of(encoded).filter(|(kind, _)| *kind == Kind::Namespace)?;
+        Some(postcard::take_from_bytes(fields).ok()?.0)
+    }
+
+    /// See [`NamespaceOp::is_wide`].
+    pub(crate) fn is_wide(encoded: &[u8]) -> bool {
+        Self::namespace_of(encoded).is_some()
+            && Self::decode(encoded).is_ok_and(
+                |command| matches!(command.operation, Operation::Namespace { op, .. } if op.is_wide()),
+            )
+    }
+}

@@ -1,0 +1,73 @@
+//! The lookups in the namespaces of a group.
+
+use alloc::vec::Vec;
+
+use norikv_protocol::namespace::{Name, Read};
+use norikv_types::WallMs;
+use serde::{Deserialize, Serialize};
+
+use crate::command::{LeaseTimer, Sweep};
+
+/// A lookup in namespaces. Only [`LsmStorage`](crate::adapters::LsmStorage) interprets it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct NamespaceQuery {
+    pub(crate) lookup: Lookup,
+    /// The node's estimate of the group's time, which stands still in the storage of an idle group.
+    pub(crate) now: WallMs,
+}
+
+/// All but the first are the leader's, and give [`Findings`]. It is part of the peer protocol.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Lookup {
+    Client(Name, Read),
+    /// Lists the namespaces that have leases, or history that will be compacted or swept.
+    Discover,
+    /// Reads a page of the timers that are due at `until`.
+    Survey {
+        name: Name,
+        from: LeaseTimer,
+        until: WallMs,
+    },
+    PlanSweep(Name),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Findings {
+    Discovered(Vec<Name>),
+    Survey(Survey),
+    /// `None` if no maintenance is due.
+    Sweep(Option<Sweep>),
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Survey {
+    /// Ascending, each with its lease's time to live in milliseconds.
+    pub(crate) due: Vec<(LeaseTimer, u64)>,
+    /// No timer after these is due earlier; `None` if there is none.
+    pub(crate) next_deadline: Option<WallMs>,
+    /// No later entry sets a deadline below this one.
+    pub(crate) replicated_time: WallMs,
+    /// When the namespace needs a sweep, which may be an empty one that only compacts.
+    pub(crate) maintenance_at: Option<WallMs>,
+}
+
+impl Lookup {
+    pub(crate) const fn name(&self) -> Option<&Name> {
+        match self {
+            Self::Client(name, _) | Self::Survey { name, .. } | Self::PlanSweep(name) => Some(name),
+            Self::Discover => None,
+        }
+    }
+
+    pub(crate) const fn client_read(&self) -> Option<&Read> {
+        match self {
+            Self::Client(_, read) => Some(read),
+            Self::Discover | Self::Survey { .. } | Self::PlanSweep(_) => None,
+        }
+    }
+
+    pub(crate) fn is_point(&self) -> bool {
+        self.client_read().is_some_and(Read::is_point)
+    }
+}

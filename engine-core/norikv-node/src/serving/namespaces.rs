@@ -1,0 +1,207 @@
+//! Serves the requests to [namespaces](norikv_protocol::namespace), and does their leaders' duties.
+//!
+//! A read or a write becomes an ordinary pending request, so routing, admission and repair need nothing new.
+//! This module adds what is more than one request:
+//!
+//! | module | runs on | job |
+//! |---|---|---|
+//! | `renewals` | the client's node | batches the renewals of leases |
+//! | `polls` | any replica | holds a feed's poll until there is a change |
+//! | `upkeep` | the leader | proposes the entries that end leases and remove history |
+//! | `lease_clock` | the leader | decides whether a lease has had its time |
+//!
+//! **Invariant: no result depends on the state here.** It only decides when to read or to propose, and each
+//! entry checks its own preconditions. The exception is a lease's time, for which see `lease_clock`.
+
+mod lease_clock;
+#[cfg(feature = "mutants")]
+mod mutants;
+mod polls;
+mod renewals;
+mod upkeep;
+
+use alloc::boxed::Box;
+use alloc::format;
+
+use nori_raft::{Entry, Payload};
+use norikv_placement::Tenant;
+use norikv_protocol::namespace::{self, Name, Read, Request};
+use norikv_protocol::{Answer, Consistency, Failure, Source};
+use norikv_types::{GroupId, Mono};
+
+use self::polls::Polls;
+use self::renewals::Renewals;
+use self::upkeep::Upkeep;
+use super::limits;
+use super::requests::{Action, Client, NewRequest, PendingRequest, Requests};
+use super::watches::Watches;
+use crate::RequestId;
+use crate::base::context::Context;
+use crate::base::context::metrics::CallKind;
+use crate::base::ids::{NamespaceTask, PendingId};
+use crate::command::{Command, NamespaceOp, Operation};
+use crate::membership::map::MapCopy;
+use crate::ports::namespace::Lookup;
+use crate::replicas::LocalReplicas;
+use crate::reservation::{Pool, Reservation};
+use crate::response::Response;
+use crate::wire::{NamespaceRead, ReadRole, Work};
+
+#[derive(Debug, Default)]
+pub(crate) struct Namespaces {
+    renewals: Renewals,
+    polls: Polls,
+    upkeep: Upkeep,
+}
+
+/// What the namespaces borrow from the rest of the node.
+pub(crate) struct Env<'a> {
+    pub(crate) cx: &'a mut Context,
+    pub(crate) map: &'a MapCopy,
+    pub(crate) replicas: &'a mut LocalReplicas,
+    pub(crate) requests: &'a mut Requests,
+    pub(crate) watches: &'a mut Watches,
+}
+
+impl Namespaces {
+    /// Starts a client's request.
+    pub(crate) fn handle_call(
+        &mut self,
+        env: &mut Env<'_>,
+        (call, kind, source, deadline): (RequestId, CallKind, Option<Source>, Mono),
+        request: Request,
+    ) -> Result<(), Failure> {
+        if let Err(rejection) = request.check() {
+            let answer = Answer::Namespace(Box::new(namespace::Response::new(0, Err(rejection))));
+            env.cx.reply_to_host(call, kind, env.cx.now, Ok(answer));
+            return Ok(());
+        }
+        let group = env.cx.group_of(request.name.as_str().as_bytes());
+        let new = |work| NewRequest::new(group, work, Client::Host(call, kind), deadline);
+        // Namespaces share the cluster equally, however many tokens and connections each has.
+        let source = source.map(|source| {
+            let tenant = Tenant::named(&format!("namespace:{}", request.name));
+            Source::new(tenant, source.connection)
+        });
+        let role = if request.is_continuation() {
+            ReadRole::Continuation
+        } else {
+            ReadRole::Request
+        };
+        let name = request.name;
+        let request = match request.action {
+            namespace::Action::Read(read) => {
+                // A long read is served by the nearest replica, so that its values cross no link.
+                let consistency = if read.is_point() {
+                    Consistency::Linearizable
+                } else {
+                    Consistency::Follower
+                };
+                new(read_work(name, read, consistency, 0, role))
+            }
+            namespace::Action::SerializableRead(read) => {
+                let reported = env.requests.revisions.of(&name);
+                new(read_work(name, read, Consistency::StaleOk, reported, role))
+            }
+            namespace::Action::Poll(changes) => {
+                let read = Read::Changes(changes);
+                new(read_work(
+                    name,
+                    read,
+                    Consistency::StaleOk,
+                    0,
+                    ReadRole::Poll,
+                ))
+            }
+            namespace::Action::Write(write) => {
+                let memory = Some(write.response_bytes_max()).filter(|bytes| *bytes > 0);
+                let memory = memory.map(|bytes| Reservation::new(Pool::Responses, bytes));
+                new(write_work(name, NamespaceOp::Write(write))).reserving(memory)
+            }
+            namespace::Action::Renew(leases) => {
+                let alone = new(write_work(name.clone(), NamespaceOp::Renew(leases.clone())));
+                return self.renewals.join(env, &name, leases, alone);
+            }
+            _ => return Err(limits::unsupported()),
+        };
+        env.requests.start_later(env.cx, request.sent_by(source));
+        Ok(())
+    }
+
+    /// Takes the next step of a poll that has reached a replica.
+    pub(crate) fn poll(&mut self, env: &mut Env<'_>, id: PendingId) -> Action {
+        self.polls.look(env, id)
+    }
+
+    /// Handles the result of a request that `task` has started.
+    pub(crate) fn handle_response(
+        &mut self,
+        env: &mut Env<'_>,
+        task: NamespaceTask,
+        request: &PendingRequest,
+        result: Result<Response, Failure>,
+    ) {
+        match task {
+            NamespaceTask::Poll(id) => self.polls.handle_lookup(env, id, request, result),
+            NamespaceTask::Renewals => self.renewals.handle_batch(env, request, result),
+            NamespaceTask::Discovery(term)
+            | NamespaceTask::Expiry(term)
+            | NamespaceTask::Sweep(term) => {
+                self.upkeep
+                    .handle_response(env, (task, term), request, result);
+            }
+        }
+    }
+
+    /// Notes the entries that were applied to a group.
+    pub(crate) fn note_applied(&mut self, env: &mut Env<'_>, group: GroupId, entries: &[Entry]) {
+        for entry in entries {
+            let Payload::Command(command) = &entry.payload else {
+                // Every term begins with such an entry.
+                self.upkeep.note_leadership(env, group);
+                continue;
+            };
+            if let Some(name) = Command::namespace_of(command) {
+                self.polls.wake(env.requests, name);
+                self.upkeep.note_entry(env, group, name);
+            }
+        }
+    }
+
+    /// Notes that a replica has skipped entries, which may have changed any of its namespaces.
+    pub(crate) fn note_snapshot(&mut self, requests: &mut Requests) {
+        self.polls.wake_all(requests);
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Mono> {
+        self.upkeep.poll_timeout()
+    }
+
+    pub(crate) fn handle_timeout(&mut self, env: &mut Env<'_>) {
+        self.upkeep.handle_timeout(env);
+    }
+}
+
+fn read_work(
+    name: Name,
+    read: Read,
+    consistency: Consistency,
+    reported: u64,
+    role: ReadRole,
+) -> Work {
+    Work::Namespace(Box::new(NamespaceRead {
+        at_least: read.known_revision().max(reported),
+        lookup: Lookup::Client(name, read),
+        consistency,
+        role,
+    }))
+}
+
+fn write_work(name: Name, op: NamespaceOp) -> Work {
+    let repeatable = !matches!(&op, NamespaceOp::Write(write) if !write.is_repeatable());
+    let op = Box::new(op);
+    Work::Write {
+        command: Command::new(Operation::Namespace { name, op }, None).encode(),
+        repeatable,
+    }
+}

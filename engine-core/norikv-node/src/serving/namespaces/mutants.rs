@@ -1,0 +1,23 @@
+//! Planted bugs in the serving of namespaces.
+//!
+//! Each hook changes nothing unless its [`Mutant`] is planted.
+
+use alloc::format;
+
+use norikv_placement::Tenant;
+use norikv_protocol::Source;
+use norikv_protocol::namespace::Name;
+use norikv_types::{Mutant, breaks};
+
+use crate::serving::requests::NewRequest;
+
+/// Makes a batch of renewals queue with the writes of its namespace.
+pub(super) fn admit_like_a_write(batch: NewRequest, name: &Name) -> NewRequest {
+    let source = Source::new(Tenant::named(&format!("namespace:{name}")), 0);
+    batch.sent_by(breaks(Mutant::ShedsRenewals).then_some(source))
+}
+
+/// Lets a new leader end leases at once.
+pub(super) fn skips_first_wait() -> bool {
+    breaks(Mutant::NewLeaderExpiresAtOnce)
+}

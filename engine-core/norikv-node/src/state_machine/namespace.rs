@@ -1,0 +1,178 @@
+//! Namespaces: their records, and the entries and lookups that use them.
+//! `docs/internals/namespaces.md` explains the design, and `docs/formats/namespaces.md` has the bytes.
+//!
+//! ```text
+//! key record ──► change ──► the previous change ──► … ──► the change that created the key
+//!   (live)       (value)
+//! grave ───────► the same, for a key that was deleted since
+//! ```
+//!
+//! The *head* has the revision and the counters. The changes are stored in the order of their positions, so
+//! they are also the history that watches read.
+//!
+//! **Invariant: the records depend on the log alone.** Only a `Sweep` entry removes history, so replicas are
+//! equal byte for byte, and snapshots, repairs and comparisons need not know what the records mean.
+//!
+//! **Invariant: a record that another one points to exists**, for every revision that a read may name. So a
+//! missing one is corruption, and never an absent key.
+//!
+//! | file | job |
+//! |---|---|
+//! | `layout`, `records` | the stored keys and values |
+//! | `head` | revisions across recoveries, and the schedule of compactions |
+//! | `store` | buffers the writes of one request, and limits its work |
+//! | `versions` | the keys as of a revision, and the page of the history |
+//! | `range`, `txn` | reads of ranges, and transactions |
+//! | `leases` | grants, renewals and the end of leases |
+//! | `sweep` | plans and applies the removal of history |
+//! | `lifecycle` | creates, loads and drops a namespace |
+//! | `queries` | the lookups of clients and of the leader |
+//! | `lookups` | predicts what an entry reads |
+//! | `discard` | the namespaces that corruption has hit |
+
+mod discard;
+mod head;
+mod layout;
+mod leases;
+mod lifecycle;
+mod lookups;
+#[cfg(feature = "mutants")]
+mod mutants;
+mod queries;
+mod range;
+mod records;
+mod store;
+mod sweep;
+mod txn;
+mod versions;
+
+use norikv_protocol::namespace::{Name, Position, Rejection, Reply, Response, Revision, Write};
+use norikv_types::{GroupId, LogIndex, WallMs};
+
+pub(crate) use self::discard::{Casualty, casualties};
+use self::head::{Head, State};
+use self::layout::Layout;
+pub(super) use self::lookups::{is_predictable, visit_lookups};
+pub(crate) use self::queries::query;
+use self::store::{Abort, Store};
+use super::changes::Changes;
+use super::records::GroupRecord;
+use super::view::StateView;
+use crate::PortError;
+use crate::command::NamespaceOp;
+
+/// A namespace during one entry or lookup.
+struct Namespace<'a, V> {
+    store: Store<'a, V>,
+    /// Its `revision` stays as it was before the entry, until that has succeeded.
+    head: Head,
+    /// The index of the entry, or of the last one before the lookup.
+    index: LogIndex,
+    now: WallMs,
+    /// The number of keys that the entry has changed so far.
+    changed_keys: u32,
+}
+
+/// Runs `op` as the entry that `record` describes. A rejected one leaves `changes` as they were.
+///
+/// # Errors
+/// Those of the view, and `Corrupt` if a record is missing or malformed.
+pub(super) fn apply<V: StateView>(
+    view: &V,
+    changes: &mut Changes,
+    (group, record): (GroupId, GroupRecord),
+    name: &Name,
+    op: NamespaceOp,
+) -> Result<Response, PortError> {
+    let store = Store::new(view, changes, Layout::new(group, name));
+    let mut namespace = Namespace::load(store, record.applied.index, record.stamp)?;
+    let before = namespace.head.clone();
+    match namespace.run(op) {
+        Ok(reply) => {
+            namespace.commit(&before);
+            Ok(Response::new(namespace.head.public_revision(), Ok(reply)))
+        }
+        Err(Abort::Rejected(rejection)) => {
+            namespace.store.roll_back();
+            Ok(Response::new(before.public_revision(), Err(rejection)))
+        }
+        Err(Abort::Storage(error)) => Err(error),
+    }
+}
+
+impl<'a, V: StateView> Namespace<'a, V> {
+    /// Reads and writes both begin here, so they agree on the revision after a recovery.
+    fn load(store: Store<'a, V>, index: LogIndex, now: WallMs) -> Result<Self, PortError> {
+        let mut head = store
+            .get(&store.layout.head())?
+            .unwrap_or_else(Head::absent);
+        head.enter_era_of(index);
+        Ok(Self {
+            store,
+            head,
+            index,
+            now,
+            changed_keys: 0,
+        })
+    }
+
+    fn run(&mut self, op: NamespaceOp) -> Result<Reply, Abort> {
+        match op {
+            NamespaceOp::Write(Write::Create {
+                settings,
+                is_loading,
+            }) => self.create(settings, is_loading),
+            NamespaceOp::Write(Write::Drop { id }) => self.drop_all(id),
+            NamespaceOp::Write(Write::Load(load)) => self.import(load),
+            NamespaceOp::Write(Write::Open {
+                id,
+                loads,
+                revision,
+            }) => self.open(id, loads, revision),
+            op => {
+                self.head.check_open()?;
+                self.run_while_open(op)
+            }
+        }
+    }
+
+    fn run_while_open(&mut self, op: NamespaceOp) -> Result<Reply, Abort> {
+        match op {
+            NamespaceOp::Write(Write::Txn(txn)) => return self.write_txn(&txn),
+            NamespaceOp::Write(Write::Grant { lease, ttl }) => return self.grant(lease, ttl),
+            NamespaceOp::Write(Write::Revoke(lease)) => self.revoke(lease)?,
+            NamespaceOp::Write(Write::Compact(revision)) => self.head.compact(revision)?,
+            NamespaceOp::Write(Write::Configure(settings)) => self.head.settings = settings,
+            NamespaceOp::Write(_) => return Err(Rejection::Invalid.into()),
+            NamespaceOp::Renew(leases) => return self.renew(&leases),
+            NamespaceOp::Expire(timers) => self.expire(&timers)?,
+            NamespaceOp::Sweep(sweep) => self.sweep(&sweep)?,
+        }
+        Ok(Reply::Done)
+    }
+
+    fn commit(&mut self, before: &Head) {
+        self.head.revision = self.revision();
+        if self.head.state == State::Open {
+            self.head.schedule(self.now);
+        }
+        self.head.assert_invariants(before);
+        if self.head != *before {
+            self.store.put(self.store.layout.head(), &self.head);
+        }
+    }
+
+    /// The revision, with the changes of the entry so far.
+    const fn revision(&self) -> Revision {
+        self.head.revision + (self.changed_keys > 0) as u64
+    }
+
+    /// The position for the entry's next change.
+    const fn next_position(&mut self) -> Position {
+        self.changed_keys += 1;
+        Position::new(self.head.revision + 1, self.changed_keys - 1)
+    }
+}
+
+#[cfg(test)]
+mod tests;

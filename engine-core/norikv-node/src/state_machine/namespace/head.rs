@@ -1,0 +1,309 @@
+//! The head of a namespace: its state, its revisions and its size.
+//!
+//! ```text
+//!  began ≤ swept ≤ sweep.revision ≤ compacted ≤ revision
+//!            │                          └── new reads and watches can start here
+//!            └── those under way can continue here
+//! ```
+//!
+//! A recovery is the exception: it moves `began` and `compacted` ahead of the history, which is then swept
+//! as usual.
+//!
+//! **Invariant: no revision is used twice**, even if the group loses entries:
+//!
+//! 1. The revision never exceeds the log index plus `lead`, since an entry raises it by at most one.
+//! 2. A group never uses an index twice. After a loss its log continues at a multiple of 2⁴⁰ that is above
+//!    all lost entries (`replicas/skip.rs`). That begins an *era*.
+//! 3. Whenever the history is broken, the revision jumps to that bound, and so above all earlier ones. This
+//!    covers those of a namespace whose creation was lost too.
+
+use norikv_protocol::namespace::{Position, Rejection, Revision, Settings, Status};
+use norikv_types::{LogIndex, WallMs};
+use serde::{Deserialize, Serialize};
+
+#[cfg(feature = "mutants")]
+use super::mutants;
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Head {
+    pub(super) state: State,
+    /// The index of the `Create`; 0 if there has never been one.
+    pub(super) id: LogIndex,
+    pub(super) settings: Settings,
+    /// The era of the entry that stored it.
+    era: u64,
+    /// How far an import has put the revision ahead of the log index.
+    pub(super) lead: u64,
+    /// The first revision of the unbroken history. It has no changes.
+    began: Revision,
+    pub(super) revision: Revision,
+    compacted: Revision,
+    /// The first change whose predecessor is still stored.
+    pub(super) swept: Position,
+    checkpoint: Option<Checkpoint>,
+    sweep: Option<PlannedSweep>,
+    pub(super) keys: u64,
+    pub(super) leases: u64,
+    pub(super) live_bytes: u64,
+    pub(super) stored_bytes: u64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum State {
+    /// It has no records. The head stays, so that a successor starts at a higher revision.
+    Absent,
+    Loading {
+        loads: u64,
+        /// Imported keys may share a revision, so their sequence numbers count through the whole import.
+        next_sequence: u32,
+    },
+    Open,
+}
+
+/// The next automatic compaction.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+struct Checkpoint {
+    time: WallMs,
+    /// The revision at `time`.
+    revision: Revision,
+    /// The changes since then.
+    written_bytes: u64,
+}
+
+/// From `time` on, the changes below `revision` may be swept.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+struct PlannedSweep {
+    time: WallMs,
+    revision: Revision,
+}
+
+impl Head {
+    /// The head of a name that was never used.
+    pub(super) fn absent() -> Self {
+        Self {
+            state: State::Absent,
+            id: LogIndex(0),
+            settings: Settings::default(),
+            era: 0,
+            lead: 0,
+            began: 0,
+            revision: 0,
+            compacted: 0,
+            swept: Position::default(),
+            checkpoint: None,
+            sweep: None,
+            keys: 0,
+            leases: 0,
+            live_bytes: 0,
+            stored_bytes: 0,
+        }
+    }
+
+    /// This head once the records are deleted.
+    pub(super) fn dropped(&self) -> Self {
+        Self {
+            id: self.id,
+            era: self.era,
+            lead: self.lead,
+            revision: self.revision,
+            ..Self::absent()
+        }
+    }
+
+    /// Compacts everything if the group has lost entries since the head was stored. The result depends only
+    /// on the era, so reads can compute it before any write has stored it.
+    pub(super) fn enter_era_of(&mut self, index: LogIndex) {
+        let era = index.0 / INDEXES_PER_ERA;
+        #[cfg(feature = "mutants")]
+        let era = mutants::ignore_era().unwrap_or(era);
+        if era > self.era && self.state == State::Open {
+            self.revision = era * INDEXES_PER_ERA + self.lead;
+            (self.began, self.compacted) = (self.revision, self.revision);
+        }
+        self.era = era;
+    }
+
+    /// Whether no namespace can ever have had this name, not even in entries that were lost.
+    pub(super) fn is_first(&self) -> bool {
+        self.id == LogIndex(0) && self.era == 0
+    }
+
+    /// Opens the namespace at `revision`, without history.
+    pub(super) fn begin_at(&mut self, revision: Revision) {
+        assert!(revision > self.revision, "a revision is never used again");
+        self.state = State::Open;
+        (self.began, self.revision) = (revision, revision);
+        self.swept = Position::start_of(revision);
+        // As in etcd, nothing is compacted in a namespace that has no past at all.
+        self.compacted = if revision == 1 { 0 } else { revision };
+    }
+
+    pub(super) fn compact(&mut self, revision: Revision) -> Result<(), Rejection> {
+        if revision <= self.compacted {
+            return Err(self.compacted_rejection());
+        }
+        if revision > self.revision {
+            return Err(Rejection::FutureRevision);
+        }
+        self.compacted = revision;
+        Ok(())
+    }
+
+    /// Counts a new change.
+    pub(super) const fn add_history(&mut self, bytes: u64) {
+        self.stored_bytes += bytes;
+        if let Some(checkpoint) = &mut self.checkpoint {
+            checkpoint.written_bytes += bytes;
+        }
+    }
+
+    /// Compacts for a client that never does, and plans the sweep. It runs after each accepted entry.
+    ///
+    /// A checkpoint is compacted once it is a whole retention old, or half a quota was written since. The
+    /// next is taken only then. So the history lasts between one and two such periods.
+    pub(super) fn schedule(&mut self, now: WallMs) {
+        let Settings {
+            quota_bytes,
+            retention_ms,
+            ..
+        } = self.settings;
+        if let Some(checkpoint) = self.checkpoint
+            && (now >= after(checkpoint.time, retention_ms)
+                || checkpoint.written_bytes >= quota_bytes / 2)
+        {
+            self.compacted = self.compacted.max(checkpoint.revision);
+        }
+        (self.checkpoint).take_if(|checkpoint| checkpoint.revision <= self.compacted);
+        if self.revision > self.oldest() {
+            self.checkpoint.get_or_insert(Checkpoint {
+                time: now,
+                revision: self.revision,
+                written_bytes: 0,
+            });
+        }
+
+        // The delay lets the reads and watches that began before the compaction finish.
+        (self.sweep).take_if(|sweep| sweep.revision <= self.swept.revision);
+        if self.swept.revision < self.compacted {
+            // Fast writers would fill the disk during the delay.
+            let is_urgent = self.stored_bytes.saturating_sub(self.live_bytes) / 2 > quota_bytes;
+            let delay_ms = if is_urgent {
+                0
+            } else {
+                SWEEP_DELAY_MS.min(retention_ms / 2)
+            };
+            let (time, revision) = (after(now, delay_ms), self.compacted);
+            let sweep = self.sweep.get_or_insert(PlannedSweep { time, revision });
+            sweep.time = sweep.time.min(time);
+        }
+    }
+
+    /// When the leader should propose a sweep, even an empty one, so that [`schedule`](Self::schedule) runs.
+    pub(super) fn maintenance_at(&self) -> Option<WallMs> {
+        // A recovery has compacted the history, and no entry has planned its sweep yet.
+        let is_unplanned = self.sweep.is_none() && self.swept.revision < self.compacted;
+        let times = [
+            (self.checkpoint).map(|checkpoint| after(checkpoint.time, self.settings.retention_ms)),
+            self.sweep.map(|sweep| sweep.time),
+            is_unplanned.then_some(WallMs(0)),
+        ];
+        times.into_iter().flatten().min()
+    }
+
+    /// The change before which a sweep at `now` must stop.
+    ///
+    /// The changes of the compacted revision stay: a watch may start there, and needs its deletions.
+    pub(super) fn sweep_end(&self, now: WallMs) -> Position {
+        let due = self.sweep.filter(|sweep| sweep.time <= now);
+        let end = due.map_or(self.swept, |sweep| Position::start_of(sweep.revision));
+        #[cfg(feature = "mutants")]
+        let end = mutants::sweep_too_far(end, due.is_some());
+        end
+    }
+
+    pub(super) const fn check_open(&self) -> Result<(), Rejection> {
+        match self.state {
+            State::Absent => Err(Rejection::NotFound),
+            State::Loading { .. } => Err(Rejection::NotOpen),
+            State::Open => Ok(()),
+        }
+    }
+
+    /// Checks the revision of a new read.
+    pub(super) fn check_readable(&self, revision: Revision) -> Result<(), Rejection> {
+        if revision < self.oldest() {
+            return Err(self.compacted_rejection());
+        }
+        if revision > self.revision {
+            return Err(Rejection::FutureRevision);
+        }
+        Ok(())
+    }
+
+    /// Checks the revision of a later page of a range.
+    pub(super) fn check_continued(&self, revision: Revision) -> Result<(), Rejection> {
+        // The changes before `swept` have taken their predecessors along, which only lower revisions need.
+        self.check_retained(Position::new(revision, u32::MAX), self.revision)
+    }
+
+    /// Checks where a page of the history starts.
+    pub(super) fn check_watchable(&self, from: Position) -> Result<(), Rejection> {
+        self.check_retained(from, self.revision + 1)
+    }
+
+    fn check_retained(&self, position: Position, newest: Revision) -> Result<(), Rejection> {
+        // A reader that is ahead of a current replica has seen a history that was lost.
+        if position < self.swept || !(self.began..=newest).contains(&position.revision) {
+            return Err(self.compacted_rejection());
+        }
+        Ok(())
+    }
+
+    pub(super) fn check_quota(&self, live_bytes_before: u64) -> Result<(), Rejection> {
+        // A namespace above a lowered quota must still be able to shrink.
+        if self.live_bytes > self.settings.quota_bytes.max(live_bytes_before) {
+            return Err(Rejection::QuotaExceeded);
+        }
+        Ok(())
+    }
+
+    /// The revision in a response.
+    pub(super) fn public_revision(&self) -> Revision {
+        self.check_open().map_or(0, |()| self.revision)
+    }
+
+    pub(super) fn status(&self) -> Status {
+        let mut status = Status::default();
+        (status.id, status.is_open) = (self.id, self.state == State::Open);
+        (status.settings, status.compacted) = (self.settings, self.compacted);
+        (status.keys, status.leases) = (self.keys, self.leases);
+        (status.live_bytes, status.stored_bytes) = (self.live_bytes, self.stored_bytes);
+        status
+    }
+
+    pub(super) fn assert_invariants(&self, before: &Self) {
+        assert!(self.revision >= before.revision, "the revision never falls");
+        assert!(
+            self.compacted <= self.revision,
+            "the current revision is readable"
+        );
+    }
+
+    fn oldest(&self) -> Revision {
+        self.compacted.max(self.began)
+    }
+
+    fn compacted_rejection(&self) -> Rejection {
+        Rejection::Compacted {
+            oldest: self.oldest(),
+        }
+    }
+}
+
+pub(super) const fn after(time: WallMs, ms: u64) -> WallMs {
+    WallMs(time.0.saturating_add(ms))
+}
+
+/// The distance between the floors of `replicas/skip.rs`.
+const INDEXES_PER_ERA: u64 = 1 << 40;
+const SWEEP_DELAY_MS: u64 = 60_000;

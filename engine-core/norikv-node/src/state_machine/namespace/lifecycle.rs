@@ -1,0 +1,130 @@
+//! Creates, imports and drops a namespace.
+//!
+//! ```text
+//!          ┌─────────────── Create ────────────────┐
+//!          │                                       ▼
+//!       Absent ── Create ──► Loading ── Open ──► Open
+//!          ▲                  │   ▲ Load, Create   │
+//!          └───── Drop ───────┴───┴────────────────┘
+//! ```
+//!
+//! **Invariant: a late or repeated `Load`, `Open` or `Drop` changes nothing.** Each names the `Create` that it
+//! belongs to, and loads are numbered.
+
+use norikv_protocol::namespace::{Load, Position, Rejection, Reply, Revision, Settings, limits};
+use norikv_types::LogIndex;
+
+use super::Namespace;
+use super::head::State;
+use super::records::Change;
+use super::store::Abort;
+use crate::state_machine::view::StateView;
+
+impl<V: StateView> Namespace<'_, V> {
+    pub(super) fn create(&mut self, settings: Settings, is_loading: bool) -> Result<Reply, Abort> {
+        match self.head.state {
+            State::Open => return Err(Rejection::AlreadyExists.into()),
+            State::Loading { .. } => self.store.clear(),
+            State::Absent => {}
+        }
+        let revision = if self.head.is_first() {
+            1
+        } else {
+            self.index.0 + self.head.lead
+        };
+        self.head = self.head.dropped();
+        (self.head.id, self.head.settings) = (self.index, settings);
+        if is_loading {
+            self.head.state = State::Loading {
+                loads: 0,
+                next_sequence: 0,
+            };
+        } else {
+            self.head.begin_at(revision);
+        }
+        Ok(Reply::Status(self.head.status()))
+    }
+
+    pub(super) fn drop_all(&mut self, id: LogIndex) -> Result<Reply, Abort> {
+        self.check_id(id)?;
+        if self.head.state != State::Absent {
+            self.store.clear();
+            self.head = self.head.dropped();
+        }
+        Ok(Reply::Done)
+    }
+
+    pub(super) fn import(&mut self, load: Load) -> Result<Reply, Abort> {
+        self.check_id(load.id)?;
+        let mut next_sequence = match self.head.state {
+            State::Loading { loads, .. } if load.number < loads => return Ok(Reply::Done),
+            State::Loading {
+                loads,
+                next_sequence,
+            } if load.number == loads => next_sequence,
+            _ => return Err(Rejection::Outdated.into()),
+        };
+        for (id, ttl) in load.leases {
+            self.add_lease(id, ttl)?;
+        }
+        for item in load.keys {
+            if self.live_record(&item.key)?.is_some() {
+                return Err(Rejection::DuplicateKey.into());
+            }
+            self.attach(item.lease, &item.key)?;
+            // The namespace opens above its lead, and so above this key.
+            self.head.lead = self.head.lead.max(item.mod_revision);
+            let change = Change {
+                create_revision: item.create_revision,
+                version: item.version,
+                lease: item.lease,
+                previous: None,
+                key: item.key,
+                value: item.value,
+            };
+            self.store_version(Position::new(item.mod_revision, next_sequence), &change)?;
+            next_sequence = (next_sequence.checked_add(1)).ok_or(Rejection::QuotaExceeded)?;
+        }
+        self.head.check_quota(0)?;
+        self.head.state = State::Loading {
+            loads: load.number + 1,
+            next_sequence,
+        };
+        Ok(Reply::Done)
+    }
+
+    pub(super) fn open(
+        &mut self,
+        id: LogIndex,
+        all: u64,
+        source: Revision,
+    ) -> Result<Reply, Abort> {
+        self.check_id(id)?;
+        match self.head.state {
+            State::Open => return Ok(Reply::Done),
+            State::Loading { loads, .. } if loads == all => {}
+            _ => return Err(Rejection::Outdated.into()),
+        }
+        // Two clusters that import the same backup share no index. But a revision rises by less than one per
+        // microsecond, so the time keeps their revisions apart.
+        let microseconds = self.now.0.saturating_mul(1_000).min(TIME_REVISION_MAX);
+        let revision = microseconds.max(self.index.0 + self.head.lead.max(source));
+        self.head.lead = revision - self.index.0;
+        self.head.begin_at(revision);
+        for (id, lease) in self.all_leases()? {
+            self.restart(id, lease);
+        }
+        Ok(Reply::Done)
+    }
+
+    fn check_id(&self, id: LogIndex) -> Result<(), Rejection> {
+        match self.head.id {
+            LogIndex(0) => Err(Rejection::NotFound),
+            own if own == id => Ok(()),
+            _ => Err(Rejection::Outdated),
+        }
+    }
+}
+
+/// Even an absurd clock must leave room below the maximum of etcd's `int64`.
+const TIME_REVISION_MAX: Revision = limits::IMPORTED_REVISION;

@@ -1,0 +1,142 @@
+//! Answers lookups, each from one view.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use norikv_protocol::Answer;
+use norikv_protocol::namespace::{Name, Read, Rejection, Reply, Response};
+use norikv_types::{GroupId, Threshold, WallMs};
+
+use super::Namespace;
+use super::head::{Head, State, after};
+use super::layout::{Layout, Table};
+use super::range::Extent;
+use super::records::{Record as _, Timer};
+use super::store::{Abort, Store};
+use crate::command::LeaseTimer;
+use crate::ports::namespace::{Findings, Lookup, NamespaceQuery, Survey};
+use crate::state_machine::changes::Changes;
+use crate::state_machine::records::corrupt;
+use crate::state_machine::view::{Cursor as _, StateView};
+use crate::{PortError, response};
+
+/// Answers [`Query::Namespace`](crate::ports::Query::Namespace).
+///
+/// # Errors
+/// Those of the view, and `Corrupt` if a record is missing or malformed.
+pub(crate) fn query<V: StateView>(
+    view: &V,
+    group: GroupId,
+    query: &NamespaceQuery,
+) -> Result<Answer, PortError> {
+    let record = view.group(group)?.record;
+    let no_changes = &mut Changes::default();
+    let load = |name: &Name, changes| {
+        let store = Store::new(view, changes, Layout::new(group, name));
+        Namespace::load(store, record.applied.index, query.now.max(record.stamp))
+    };
+    let findings = match &query.lookup {
+        Lookup::Client(name, read) => {
+            let mut namespace = load(name, no_changes)?;
+            let result = match namespace.read(read) {
+                Ok(reply) => Ok(reply),
+                Err(Abort::Rejected(rejection)) => Err(rejection),
+                Err(Abort::Storage(error)) => return Err(error),
+            };
+            let response = Response::new(namespace.head.public_revision(), result);
+            return Ok(Answer::Namespace(Box::new(response)));
+        }
+        Lookup::Discover => {
+            let mut heads = all_heads(view, group)?;
+            heads.retain_mut(|(_, head)| {
+                head.enter_era_of(record.applied.index);
+                head.state == State::Open && (head.leases > 0 || head.maintenance_at().is_some())
+            });
+            Findings::Discovered(heads.into_iter().map(|(name, _)| name).collect())
+        }
+        Lookup::Survey { name, from, until } => {
+            let mut survey = load(name, no_changes)?.survey(view, *from, *until)?;
+            survey.replicated_time = record.stamp;
+            Findings::Survey(survey)
+        }
+        Lookup::PlanSweep(name) => Findings::Sweep(load(name, no_changes)?.plan_sweep()?),
+    };
+    Ok(response::Response::Findings(Box::new(findings)).into_answer())
+}
+
+/// The stored heads of a group, by ascending name.
+pub(super) fn all_heads<V: StateView>(
+    view: &V,
+    group: GroupId,
+) -> Result<Vec<(Name, Head)>, PortError> {
+    let range = Layout::heads(group);
+    let (mut cursor, mut heads) = (view.range(range.start, range.end), Vec::new());
+    while let Some((key, stored)) = cursor.next()? {
+        let name = Layout::name_in(group, &key).ok_or_else(|| corrupt(&key, &stored))?;
+        heads.push((name, Head::decode(&key, &stored)?));
+    }
+    Ok(heads)
+}
+
+impl<V: StateView> Namespace<'_, V> {
+    fn read(&mut self, read: &Read) -> Result<Reply, Abort> {
+        if matches!(read, Read::Status) && self.head.state != State::Absent {
+            return Ok(Reply::Status(self.head.status()));
+        }
+        self.head.check_open()?;
+        match read {
+            Read::Range { range, page_bytes } => {
+                (self.read_range(range, Extent::FirstPage(*page_bytes))).map(Reply::Page)
+            }
+            Read::NextPage { range, page_bytes } => {
+                (self.read_range(range, Extent::NextPage(*page_bytes))).map(Reply::Page)
+            }
+            Read::Txn(txn) if !txn.writes() => self.run_txn(txn),
+            Read::Changes(changes) => self.read_changes(changes),
+            Read::Lease { lease, lists_keys } => self.read_lease(*lease, *lists_keys),
+            Read::Leases => {
+                let ids = self.all_leases()?.into_iter().map(|(id, _)| id);
+                Ok(Reply::Leases(ids.collect()))
+            }
+            _ => Err(Rejection::Invalid.into()),
+        }
+    }
+
+    fn survey(&self, view: &V, from: LeaseTimer, until: WallMs) -> Result<Survey, PortError> {
+        let mut survey = Survey {
+            maintenance_at: self.head.maintenance_at(),
+            ..Survey::default()
+        };
+        if self.head.state != State::Open || self.head.leases == 0 {
+            return Ok(survey);
+        }
+        // Each renewal leaves a tombstone among the timers. So the scan stops at `until`, and does not look
+        // for the next live one.
+        let layout = &self.store.layout;
+        let end = layout.timer(LeaseTimer::first_at(after(until, 1)));
+        let mut cursor = view.range(layout.timer(from).min(end.clone()), end);
+        while let Some((key, stored)) = cursor.next()? {
+            let timer = layout
+                .timer_in(&key)
+                .ok_or_else(|| corrupt(&key, &stored))?;
+            if survey.due.len() as u64 == u64::from(SURVEYED_TIMERS.get()) {
+                survey.next_deadline = Some(timer.deadline);
+                return Ok(survey);
+            }
+            survey
+                .due
+                .push((timer, Timer::decode(&key, &stored)?.ttl * 1_000));
+        }
+        // This is only a lower bound, and may be no timer's key: it is the start of a hole if one comes first.
+        let next = cursor
+            .key_after_range()
+            .filter(|key| *key < layout.table(Table::Timers).end);
+        let deadline = |key: Bytes| layout.timer_in(&key).map(|timer| timer.deadline);
+        survey.next_deadline = next.map(|key| deadline(key).unwrap_or_else(|| after(until, 1)));
+        Ok(survey)
+    }
+}
+
+const SURVEYED_TIMERS: Threshold<u32> =
+    Threshold::new("node_surveyed_timers", LeaseTimer::PER_ENTRY_MAX);

@@ -1,0 +1,159 @@
+//! Evaluates a [`Range`].
+//!
+//! Values are read last, and only for the items that are returned. So a count reads none, and neither does
+//! the part of a first page that describes the later ones, unless those keys have changed since its revision.
+
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use norikv_protocol::namespace::{
+    KeyValue, Position, Range, RangePage, Rejection, SortTarget, limits,
+};
+
+use super::Namespace;
+use super::records::item_bytes;
+use super::store::{Abort, Direction};
+use crate::state_machine::view::StateView;
+
+/// How much of a range is wanted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Extent {
+    /// All of it, for a transaction.
+    Whole,
+    /// This many bytes, and the totals of the whole range.
+    FirstPage(u32),
+    /// This many bytes. The range's limit is the number of items that are left.
+    NextPage(u32),
+}
+
+impl<V: StateView> Namespace<'_, V> {
+    pub(super) fn read_range(&self, range: &Range, extent: Extent) -> Result<RangePage, Abort> {
+        let mut page = RangePage::default();
+        page.revision = range.revision.unwrap_or_else(|| self.revision());
+        match (range.revision, extent) {
+            (None, _) => {}
+            (Some(revision), Extent::NextPage(_)) => self.head.check_continued(revision)?,
+            (Some(revision), _) => self.head.check_readable(revision)?,
+        }
+        match (range.sort.target, range.sort.is_descending, extent) {
+            (SortTarget::Key, false, _) => self.scan(range, extent, Direction::Ascending, page),
+            _ if range.count_only => self.scan(range, extent, Direction::Ascending, page),
+            (SortTarget::Key, true, Extent::FirstPage(_) | Extent::NextPage(_)) => {
+                self.scan(range, extent, Direction::Descending, page)
+            }
+            _ => self.sort(range, page),
+        }
+    }
+
+    /// Fills `page` from a scan that has the wanted order.
+    fn scan(
+        &self,
+        range: &Range,
+        extent: Extent,
+        direction: Direction,
+        mut page: RangePage,
+    ) -> Result<RangePage, Abort> {
+        let limit = range.limit.unwrap_or(u64::MAX);
+        let bytes_max = match extent {
+            Extent::Whole => u64::MAX,
+            Extent::FirstPage(bytes) | Extent::NextPage(bytes) => {
+                bytes.min(limits::PAGE_BYTES).into()
+            }
+        };
+        let (mut selected, mut bytes) = (0, 0);
+        for generation in self.keys_at(&range.keys, page.revision, direction) {
+            let generation = generation?;
+            page.count += 1;
+            // Past the limit, the version of a key matters only if a filter may leave it out.
+            page.has_more |= !range.count_only && selected == limit && !range.has_filters();
+            if range.count_only || page.has_more {
+                continue;
+            }
+            let record = self.record_at(generation.record, page.revision)?;
+            let item = record.describe(generation.key);
+            if !range.accepts(&item) {
+                continue;
+            }
+            if selected == limit {
+                page.has_more = true;
+                continue;
+            }
+            selected += 1;
+            let value_bytes = if range.keys_only {
+                0
+            } else {
+                record.value_bytes
+            };
+            page.protobuf_bytes += item.protobuf_bytes(value_bytes);
+            bytes += item_bytes(&item.key, value_bytes);
+            if bytes <= bytes_max || page.items.is_empty() {
+                page.items
+                    .push(self.returned(range, item, record.position)?);
+            }
+            // The first page has given the totals, so a later one costs only its own items.
+            if matches!(extent, Extent::NextPage(_)) && (bytes >= bytes_max || selected == limit) {
+                selected = limit;
+                break;
+            }
+        }
+        page.remaining = selected - page.items.len() as u64;
+        if matches!(extent, Extent::NextPage(_)) {
+            (page.count, page.protobuf_bytes) = (0, 0);
+        }
+        Ok(page)
+    }
+
+    /// Fills `page` with the first items in any other order. Its memory is bounded, whatever the range.
+    fn sort(&self, range: &Range, mut page: RangePage) -> Result<RangePage, Abort> {
+        let (mut candidates, mut bytes) = (Vec::new(), 0);
+        for generation in self.keys_at(&range.keys, page.revision, Direction::Ascending) {
+            let generation = generation?;
+            page.count += 1;
+            let record = self.record_at(generation.record, page.revision)?;
+            let mut item = record.describe(Bytes::copy_from_slice(&generation.key));
+            if !range.accepts(&item) {
+                continue;
+            }
+            if range.sort.target == SortTarget::Value {
+                item = self.item_at(record.position)?;
+            }
+            bytes += item.bytes();
+            candidates.push((item, record.position));
+            if bytes > 2 * limits::RESPONSE_BYTES {
+                page.has_more |= keep_first(range, &mut candidates);
+                bytes = candidates.iter().map(|(item, _)| item.bytes()).sum();
+                if bytes > limits::RESPONSE_BYTES {
+                    return Err(Rejection::ResponseTooLarge.into());
+                }
+            }
+        }
+        page.has_more |= keep_first(range, &mut candidates);
+        for (item, position) in candidates {
+            let item = self.returned(range, item, position)?;
+            page.protobuf_bytes += item.protobuf_bytes(item.value.len() as u64);
+            page.items.push(item);
+        }
+        Ok(page)
+    }
+
+    /// Completes an item for the response. The result shares no memory with the storage.
+    fn returned(&self, range: &Range, mut item: KeyValue, at: Position) -> Result<KeyValue, Abort> {
+        if range.keys_only {
+            (item.key, item.value) = (Bytes::copy_from_slice(&item.key), Bytes::new());
+        } else {
+            item = self.item_at(at)?;
+        }
+        self.store.budget.respond(item.bytes())?;
+        Ok(item)
+    }
+}
+
+/// Sorts `candidates`, and cuts them to the range's limit. Returns whether there were more.
+fn keep_first(range: &Range, candidates: &mut Vec<(KeyValue, Position)>) -> bool {
+    candidates.sort_unstable_by(|(left, _), (right, _)| range.sort.compare(left, right));
+    let limit = range.limit.and_then(|limit| usize::try_from(limit).ok());
+    let limit = limit.unwrap_or(usize::MAX);
+    let has_more = candidates.len() > limit;
+    candidates.truncate(limit);
+    has_more
+}
