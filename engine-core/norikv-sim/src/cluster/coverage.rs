@@ -91,6 +91,14 @@ pub enum Mark {
     Compared,
     /// Replicas that differed were rebuilt.
     Rebuilt,
+    /// A range of a namespace needed another page.
+    RangePaged,
+    /// A watcher of a namespace was told of a compaction.
+    WatcherCompacted,
+    /// The records of a namespace were counted after its last sweep.
+    NamespaceSwept,
+    /// A discard dropped a namespace.
+    NamespaceDiscarded,
 }
 
 impl Mark {
@@ -104,6 +112,10 @@ impl Mark {
         Self::CostChecked,
         Self::Compared,
         Self::Rebuilt,
+        Self::RangePaged,
+        Self::WatcherCompacted,
+        Self::NamespaceSwept,
+        Self::NamespaceDiscarded,
     ];
 }
 

@@ -37,6 +37,7 @@ impl SimConfig {
             Self::drawn(seed, nodes, UNTIL_MS)
         };
         draw_verification(&mut Prng::new(seed ^ VERIFICATION), &mut config);
+        draw_namespaces(&mut Prng::new(seed ^ NAMESPACES), &mut config);
         config
     }
 
@@ -125,6 +126,24 @@ fn draw_verification(prng: &mut Prng, config: &mut SimConfig) {
                 *incident = Incident::Divergence;
             }
         }
+    }
+}
+
+/// Gives a quarter of the runs namespaces, and half of those whose incident may lose data.
+fn draw_namespaces(prng: &mut Prng, config: &mut SimConfig) {
+    let may_lose_data = config.plan.iter().any(|entry| {
+        matches!(
+            entry.action,
+            Action::Incident {
+                incident: Incident::Recovery | Incident::MixedFaults,
+                ..
+            }
+        )
+    });
+    if prng.below(if may_lose_data { 2 } else { 4 }) == 0 {
+        let seed = draw(prng, 1_000_000);
+        let (at_ms, action) = (0, Action::Namespaces { seed });
+        config.plan.insert(0, Entry { at_ms, action });
     }
 }
 
@@ -709,4 +728,5 @@ const INCIDENT: u64 = 0x5157_4152_4d00_0007;
 const TASKS: u64 = 0x5157_4152_4d00_0008;
 const TRANSACTIONS: u64 = 0x5157_4152_4d00_0009;
 const VERIFICATION: u64 = 0x5157_4152_4d00_000b;
+const NAMESPACES: u64 = 0x5157_4152_4d00_000c;
 const AGE: u64 = 0x5157_4152_0692_960a;

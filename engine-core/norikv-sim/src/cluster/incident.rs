@@ -15,6 +15,7 @@ mod logs;
 mod losses;
 mod machines;
 mod mixed;
+mod namespaces;
 mod outages;
 mod recovery;
 mod service;

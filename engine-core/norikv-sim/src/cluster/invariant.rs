@@ -22,6 +22,7 @@ pub(crate) mod lease;
 mod log_matching;
 mod model;
 mod moved;
+pub(crate) mod namespaces;
 mod once;
 pub(crate) mod placed;
 mod recovered;
@@ -54,6 +55,7 @@ use self::election::Leaders;
 pub(crate) use self::lease::Lease;
 use self::log_matching::Entries;
 use self::model::Model;
+use self::namespaces::{NamespaceCheck, Namespaces};
 use self::once::IdempotencyKeys;
 use self::recovered::Replica;
 use self::removed::CommittedConfigurations;
@@ -82,6 +84,9 @@ pub(crate) struct Invariants {
     now: Mono,
     pub(crate) jumps: Jumps,
     pub(crate) serial: Serial,
+    pub(crate) namespaces: Namespaces,
+    /// Checks the entries of namespaces. It is set with their clients, so that other programs link no model.
+    pub(crate) check_namespace: Option<NamespaceCheck>,
 }
 
 #[derive(Debug, Default)]
@@ -187,6 +192,7 @@ impl Invariants {
         }
         let state = self.groups.entry(group).or_default();
         state.leaders.check(node, group, term)?;
+        self.namespaces.note_election(group, term, self.now);
         if let Some(configuration) = replica.configurations.current() {
             let votes = |voter| voter == node || state.votes.was_sent(voter, term, node);
             if !is_quorum(configuration, votes) {
@@ -339,6 +345,16 @@ impl Invariants {
                 })?;
                 let checked = serial.check((group, at), &command, outcome, model);
                 checked.map_err(|what| Violation::NotSerial { group, index, what })?;
+                if let Some(check) = self.check_namespace {
+                    let entry = namespaces::Applied {
+                        group,
+                        at,
+                        time: model.now,
+                        proposed_at: state.time.proposed_at(at).unwrap_or(self.now),
+                        jumps: self.jumps.unchecked_time(),
+                    };
+                    check(&mut self.namespaces, entry, &command.operation, outcome)?;
+                }
             }
             state.time.check(group, entry, self.jumps.allowed_ms())?;
         }

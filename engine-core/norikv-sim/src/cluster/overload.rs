@@ -1,6 +1,6 @@
 //! Checks that a cluster makes progress when links and disks have a limited throughput.
 //!
-//! The seed picks one of five situations. The safety checks of an ordinary run apply too.
+//! The seed picks one of six situations. The safety checks of an ordinary run apply too.
 //!
 //! | situation | must hold |
 //! |---|---|
@@ -9,14 +9,17 @@
 //! | one follower has a slow link | the others keep their goodput, and nothing is sent twice |
 //! | requests for groups without a majority | prompt small requests in the other groups |
 //! | large responses that their callers take slowly | bounded memory, no failed read, the same goodput, prompt small requests |
+//! | ten times the writes to a namespace | the same as for the links, with the small requests in another namespace of the group; every renewal in both succeeds, and abandoned leases end |
 //!
 //! Rates, values and windows are a 32nd of those of 200 kB values on 50 Mbit/s links. So times are
 //! realistic, and a run is cheap.
 
 mod capacity;
 mod driver;
+mod leases;
 
 use alloc::boxed::Box;
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -49,6 +52,8 @@ pub enum Stall {
     ResponseMemoryExceeded { bytes: u64 },
     #[error("{failed} reads with large responses failed, although their callers kept up")]
     ReadsStarved { failed: u64 },
+    #[error("the renewal of lease {lease} had the result {result}")]
+    RenewalFailed { lease: i64, result: String },
 }
 
 /// Runs the situation of `seed`.
@@ -56,7 +61,7 @@ pub enum Stall {
 /// # Errors
 /// The first check that fails.
 pub fn run(seed: u64) -> Result<(), Stall> {
-    match seed % 5 {
+    match seed % 6 {
         0 => tenfold_load(
             seed,
             Rates {
@@ -73,7 +78,8 @@ pub fn run(seed: u64) -> Result<(), Stall> {
         ),
         2 => slow_follower(seed),
         3 => lost_groups(seed),
-        _ => large_responses(seed),
+        4 => large_responses(seed),
+        _ => loaded_namespace(seed),
     }
 }
 
@@ -159,6 +165,26 @@ fn large_responses(seed: u64) -> Result<(), Stall> {
             failed: overloaded.failed,
         });
     }
+    check_elections(&driver)?;
+    check_goodput(&peak, &overloaded)?;
+    check_small_requests(&overloaded)
+}
+
+fn loaded_namespace(seed: u64) -> Result<(), Stall> {
+    // One leader carries the load that three share in the other situations.
+    let rates = Rates {
+        link: 3 * LINK_RATE,
+        disk: FAST_RATE,
+    };
+    let mut driver = Driver::start(seed, 3, rates)?;
+    // These writes are in the same class of admission as small ones.
+    driver.value_bytes = 3_000;
+    // Namespaces get their shares even if they have one token.
+    driver.small_tenant = LOAD_TENANT;
+    driver.switch_to_namespaces(GroupId(0))?;
+    let peak = driver.measure(Load::Clients(PEAK_CLIENTS))?;
+    let overloaded = driver.measure(Load::PerSecond(peak.goodput() * 10))?;
+    driver.holders.take().expect("it has switched").check()?;
     check_elections(&driver)?;
     check_goodput(&peak, &overloaded)?;
     check_small_requests(&overloaded)

@@ -205,6 +205,8 @@ pub enum Action {
     /// The leaders compare their groups' replicas all the time, in pieces of this size. The entry's time has
     /// no meaning.
     Verify { piece_bytes: u32 },
+    /// Clients start to use two namespaces in one group. `seed` decides all that they send.
+    Namespaces { seed: u32 },
 }
 
 /// A few calls of one client that try an edit, a walk, a listing, a watch or a transaction.

@@ -23,6 +23,7 @@ use crate::cluster::operator::{Operator, OperatorEvent};
 use crate::cluster::planned::{PLANNED, Planned};
 use crate::cluster::playback::Camera;
 use crate::cluster::system::{Caller, Cluster, Upcall};
+use crate::cluster::workload::namespaces::NamespaceClients;
 use crate::cluster::workload::{ClientEvent, Workload};
 use crate::cluster::{Action, Mark, SimConfig, Task, TransactionState, Violation};
 use crate::recording::Recorder;
@@ -276,6 +277,9 @@ impl Simulation {
         let action = cluster.config().plan[nth].action.clone();
         if let Action::Task { task, seed } = action {
             self.workload.begin_task(cluster, nth, task, seed);
+        } else if let Action::Namespaces { seed } = action {
+            let clients = &mut self.workload.namespaces;
+            clients.get_or_insert_with(|| NamespaceClients::start(cluster, seed).into());
         } else if let Action::Compact { node } = action {
             if let Some(host) = cluster.host_of(NodeId(node.into())) {
                 cluster.compact(host);
@@ -302,6 +306,10 @@ impl Simulation {
             Upcall::Client(ClientEvent::Watch { watcher }) => {
                 (planned().poll_watcher)(workload, cluster, watcher);
             }
+            Upcall::Client(ClientEvent::Namespaces) => {
+                let clients = workload.namespaces.as_mut().expect("they set the timer");
+                (planned().tick_namespaces)(clients, cluster);
+            }
             Upcall::Client(_) if workload.has_left() => {}
             Upcall::Client(ClientEvent::Wake { client }) => workload.step_client(cluster, client),
             Upcall::Client(ClientEvent::Task { id }) => {
@@ -312,6 +320,10 @@ impl Simulation {
                     (planned().on_watcher_result)(workload, cluster, nth, request, result);
                 }
                 Caller::Task(id) => (planned().on_task_result)(workload, cluster, id, result),
+                Caller::Namespaces => {
+                    let clients = workload.namespaces.as_mut().expect("they sent it");
+                    (planned().on_namespace_result)(clients, cluster, request, result);
+                }
                 Caller::Operator(group, moves) => self
                     .operator
                     .on_operator_result(cluster, group, moves, &result),

@@ -38,6 +38,7 @@ impl Simulation {
         }
         self.must_serve();
         Script::new(self).run_incidents();
+        Script::new(self).check_namespaces();
         self.workload.stop_watching();
         self.must_have_expired();
         self.must_serve_after_idling();

@@ -509,4 +509,32 @@ pub enum Violation {
         /// What the entry does wrong.
         what: String,
     },
+    /// A namespace's outcomes, responses, events and records are those of its model.
+    #[error("the namespace {name} differs from its model: {what}")]
+    NamespaceWrong {
+        /// The namespace.
+        name: String,
+        /// The difference.
+        what: String,
+    },
+    /// A revision of a namespace names one state, even across a recovery or a discard.
+    #[error("revision {revision} of the namespace {name} names two states")]
+    RevisionReused {
+        /// The namespace.
+        name: String,
+        /// The revision.
+        revision: u64,
+    },
+    /// A lease ends only after its whole time to live, counted from its last renewal or the last election.
+    #[error("the lease {lease} of the namespace {name} ends after {had:?} of {ttl:?}")]
+    LeaseEndedEarly {
+        /// The namespace.
+        name: String,
+        /// The lease.
+        lease: i64,
+        /// Its time to live.
+        ttl: core::time::Duration,
+        /// The time in which its client could have renewed it.
+        had: core::time::Duration,
+    },
 }

@@ -5,6 +5,7 @@
 //! attempt may have taken effect. An operation counts as refused only if every attempt was refused.
 
 mod histories;
+pub(crate) mod namespaces;
 mod operation;
 mod responses;
 mod task;
@@ -14,6 +15,7 @@ mod watcher;
 pub(crate) use self::histories::{Histories, HistoryVerdict, Space};
 pub(crate) use self::operation::{SPREAD, TAGS, decimal, key_bytes};
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use alloc::vec::Vec;
@@ -26,6 +28,7 @@ use norikv_protocol::{Consistency, Expect};
 use norikv_testkit::{OperationId, ValueId};
 use norikv_types::{Mono, Prng, Version, WallMs};
 
+use self::namespaces::{NamespaceClients, Pace};
 use self::operation::{Freshness, Op, Tags};
 use self::task::Tasks;
 use self::watcher::Watcher;
@@ -44,6 +47,7 @@ pub(crate) struct Workload {
     clients: Vec<Client>,
     watchers: Vec<Watcher>,
     tasks: Tasks,
+    pub(crate) namespaces: Option<Box<NamespaceClients>>,
     /// Whether the watchers keep polling.
     watching: bool,
     free: bool,
@@ -156,6 +160,8 @@ pub(crate) enum ClientEvent {
     Watch { watcher: usize },
     /// A task sends its call.
     Task { id: usize },
+    /// The clients of the namespaces take their next steps.
+    Namespaces,
 }
 
 impl Workload {
@@ -168,6 +174,7 @@ impl Workload {
         Self {
             watchers,
             tasks: Tasks::default(),
+            namespaces: None,
             watching: true,
             tags: Tags::new(|key| cluster.group_of(key)),
             histories: Histories::new(),
@@ -358,6 +365,7 @@ impl Workload {
     /// Lets every client run random operations.
     pub(crate) fn start_random_operations(&mut self, cluster: &mut Cluster) {
         self.free = true;
+        self.pace_namespaces(Pace::Everything);
         for client in 0..self.clients.len() {
             self.wake(cluster, client, cluster.now());
         }
@@ -366,6 +374,13 @@ impl Workload {
     /// Stops random operations. From now on, clients only follow the plan.
     pub(crate) fn stop_random_operations(&mut self) {
         self.free = false;
+        self.pace_namespaces(Pace::Quiet);
+    }
+
+    pub(crate) fn pace_namespaces(&mut self, pace: Pace) {
+        if let Some(clients) = &mut self.namespaces {
+            clients.set_pace(pace);
+        }
     }
 
     pub(crate) fn step_client(&mut self, cluster: &mut Cluster, client: usize) {

@@ -17,7 +17,7 @@ use nori_raft as raft;
 use norikv_node::command::Decided;
 use norikv_node::io::{Input, Output};
 use norikv_node::ports::{
-    Damage, Query, RepairRequest, RepairResponse, VerifyRequest, VerifyResponse,
+    Damage, NamespaceQuery, Query, RepairRequest, RepairResponse, VerifyRequest, VerifyResponse,
 };
 use norikv_node::{
     Chunk, Directory, Event, Lane, Origin, PortError, Pressure, ReadToken, RequestId, Reservation,
@@ -29,6 +29,7 @@ use norikv_protocol::{
     Executed, Expect, Expiry, Failure, GroupPosition, GroupStatus, Holder, Listing, MapStatus,
     Member, NodeStatus, Page, PeerState, PeerStatus, Recovery, ReplicaComparison, ReplicaStatus,
     Replicas, Role, SalvagePage, StepAnswer, Transaction, Txn, Walk, Walked, WatchEvent, WatchPage,
+    namespace,
 };
 use norikv_types::{
     Applied, ErrorKind, GroupId, LogIndex, Mono, NodeId, ShardId, Term, Version, WallMs,
@@ -188,6 +189,7 @@ impl Encode for Call {
             Self::Execute(it) => put!(out; 20_u8, it.txn, it.across_groups, key),
             Self::Cut(cut) => put!(out; 21_u8, cut),
             Self::Turn(it) => put!(out; 22_u8, it.key, it.waiter, it.ttl_ms, it.wait_ms),
+            Self::Namespace(request) => put!(out; 23_u8, **request),
             other => unknown(other),
         }
         if let Some(age_ms) = age_ms {
@@ -243,6 +245,7 @@ impl Encode for Answer {
             Self::Turn { granted } => put!(out; 22_u8, granted),
             Self::Compared(comparison) => put!(out; 23_u8, **comparison),
             Self::Rebuilding { source } => put!(out; 24_u8, source),
+            Self::Namespace(response) => put!(out; 25_u8, **response),
             other => unknown(other),
         }
     }
@@ -266,6 +269,7 @@ impl Encode for Query {
             // The filter is in the trace already, in the frames that built it.
             Self::Changes { positions, bytes_max, .. } => put!(out; 11_u8, positions, bytes_max),
             Self::DryRun { group, command, since } => put!(out; 12_u8, group, command, since),
+            Self::Namespace { group, query } => put!(out; 13_u8, group, **query),
             other => unknown(other),
         }
     }
@@ -323,6 +327,7 @@ by_serde! {
     Reservation, SessionId, Damage, Duration, (GroupId, u64),
     Corruption, RepairRequest, RepairResponse, SalvagePage,
     ReplicaComparison, VerifyRequest, VerifyResponse,
+    NamespaceQuery, namespace::Request, namespace::Response,
 }
 
 impl<T: Encode> Encode for Option<T> {

@@ -6,7 +6,7 @@ use norikv_types::Mutant;
 
 #[test]
 fn cluster_makes_progress_in_every_situation() {
-    for seed in 0..5 * u64::from(budget::cases(5)) {
+    for seed in 0..6 * u64::from(budget::cases(5)) {
         assert_eq!(overload::run(seed), Ok(()), "seed {seed}");
     }
 }
@@ -54,4 +54,10 @@ fn large_responses_need_their_bound_and_their_wake_ups() {
     );
     let stall = stall_with(Mutant::MemoryWakesNobody, 4);
     assert!(matches!(stall, Stall::ReadsStarved { .. }), "{stall}");
+}
+
+#[test]
+fn renewals_that_queue_with_writes_fail_under_overload() {
+    let stall = stall_with(Mutant::ShedsRenewals, 5);
+    assert!(matches!(stall, Stall::RenewalFailed { .. }), "{stall}");
 }

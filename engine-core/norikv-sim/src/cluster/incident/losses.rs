@@ -42,9 +42,11 @@ impl Script<'_> {
             self.must_not_block_on_known_loss(&losses);
             // The models know nothing of a discard.
             self.checkers_mut().is_split = true;
-            for group in losses.into_keys() {
+            for (group, corruption) in losses {
                 self.discard_and_compare(group, keys);
+                self.must_have_dropped_namespaces(&corruption);
             }
+            self.settle_namespaces();
         }
     }
 

@@ -72,17 +72,24 @@ impl Script<'_> {
         self.heal();
         if self.below(6) == 0 {
             self.lose_every_copy(&keys[0]);
+        } else if self.below(2) == 0 {
+            self.lose_value_of_namespace();
         }
         self.judge_losses(&keys);
     }
 
-    /// No write waits for the key, so its group is not blocked. The restarts empty the caches.
+    /// No write waits for the key, so its group is not blocked.
     fn lose_every_copy(&mut self, key: &Bytes) {
         self.write_target(key.clone(), 0);
         self.run_for_ms(2_000);
+        self.corrupt_everywhere(|script, host| script.corrupt_value(host, key));
+    }
+
+    /// The restarts empty the caches.
+    pub(super) fn corrupt_everywhere(&mut self, corrupt: impl Fn(&Self, usize)) {
         for host in self.members() {
             self.settle_tables(host);
-            self.corrupt_value(host, key);
+            corrupt(self, host);
             self.stop(host, false);
             self.restart_after(host, 0);
         }
@@ -105,9 +112,13 @@ impl Script<'_> {
     }
 
     pub(super) fn corrupt_value(&self, host: usize, key: &Bytes) {
-        let Some(Ok(Answer::Value { value, .. })) = self.stored_value(host, key) else {
-            return;
-        };
+        if let Some(Ok(Answer::Value { value, .. })) = self.stored_value(host, key) {
+            self.corrupt_bytes(host, &value);
+        }
+    }
+
+    /// Flips a bit of `value` in each table that has it.
+    pub(super) fn corrupt_bytes(&self, host: usize, value: &[u8]) {
         let disk = &self.host(host).data_disk;
         for id in self.tables(host) {
             let table = disk.open(id).expect("the disk is healthy");

@@ -19,6 +19,7 @@ use norikv_types::{ErrorKind, GroupId, NodeId};
 use super::{CUT_NOTICED_MS, Script};
 use crate::cluster::system::{Caller, Cluster};
 use crate::cluster::verdict::hosted_groups;
+use crate::cluster::workload::namespaces::Pace;
 
 impl Script<'_> {
     pub(super) fn lose_majority_and_recover(&mut self, first: usize) {
@@ -30,6 +31,7 @@ impl Script<'_> {
         } else {
             lost.push(second);
         }
+        self.world.workload.pace_namespaces(Pace::Everything);
         self.begin_transactions(first);
         self.cut_off(&lost);
         self.diverge(first);
@@ -53,6 +55,7 @@ impl Script<'_> {
         self.must_keep_values(survivor, &plan);
         self.world.must_take_writes("after a recovery");
         self.must_watch_writes(survivor, cursor);
+        self.settle_namespaces();
         self.bring_back(&lost);
         self.world
             .must_take_writes("after the lost nodes came back");

@@ -162,8 +162,8 @@ impl Invariants {
 
 /// Checks a refusal that asks for an upgrade, from a node that knows this cluster `version`.
 pub(crate) fn check_upgrade(failure: &Failure, version: u16) -> Result<(), Violation> {
-    // Transactions across groups came with version 4, and the queues of locks with version 5.
-    let needed = [(4, "version 4"), (5, "version 5")]
+    // Transactions across groups came with version 4, the queues of locks with 5, and namespaces with 6.
+    let needed = [(4, "version 4"), (5, "version 5"), (6, "version 6")]
         .into_iter()
         .find(|(_, name)| failure.message.contains(name));
     if version < needed.map_or(TASKS_VERSION_MIN, |(needed, _)| needed) {

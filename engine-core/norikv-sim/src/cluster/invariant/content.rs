@@ -2,7 +2,9 @@
 //! everything else in a snapshot of the group.
 
 use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
 
+use bytes::{Buf as _, Bytes};
 use norikv_node::PortError;
 use norikv_node::ports::Storage;
 use norikv_types::{GroupId, LogIndex, NodeId, Version};
@@ -30,6 +32,28 @@ pub(crate) fn digest(storage: &dyn Storage, group: GroupId) -> Result<(Version, 
         digest = xxh3_64_with_seed(&chunk.bytes, digest);
         if chunk.last {
             return Ok((export.at(), digest));
+        }
+    }
+}
+
+/// All records of a replica, by the format of a snapshot's chunks.
+pub(crate) fn records(
+    storage: &dyn Storage,
+    group: GroupId,
+) -> Result<Vec<(Bytes, Bytes)>, PortError> {
+    const HEAD_BYTES: usize = 36;
+    const CHECKSUM_BYTES: usize = 4;
+    let (mut export, mut records) = (storage.export(group)?, Vec::new());
+    loop {
+        let chunk = export.next_chunk(CHUNK_BYTES)?;
+        let mut items = (chunk.bytes).slice(HEAD_BYTES..chunk.bytes.len() - CHECKSUM_BYTES);
+        while items.has_remaining() {
+            let (key_bytes, value_bytes) =
+                (items.get_u32_le() as usize, items.get_u32_le() as usize);
+            records.push((items.split_to(key_bytes), items.split_to(value_bytes)));
+        }
+        if chunk.last {
+            return Ok(records);
         }
     }
 }

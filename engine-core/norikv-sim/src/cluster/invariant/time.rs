@@ -3,6 +3,7 @@
 //! three seconds. One wall clock that is ahead does not move it.
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use core::time::Duration;
 
 use nori_raft::{Entry, Payload};
 use norikv_node::command::Command;
@@ -35,6 +36,11 @@ impl Jumps {
         }
     }
 
+    /// How far monotonic clocks may have jumped.
+    pub(super) const fn unchecked_time(&self) -> Duration {
+        Duration::from_millis(self.unchecked_ms.unsigned_abs())
+    }
+
     /// How far a group's time may be ahead. Two clocks may be all that a node has heard.
     pub(super) fn allowed_ms(&self) -> i64 {
         match self.hosts.len() {
@@ -63,6 +69,11 @@ impl Time {
     /// Records when a leader appended an entry.
     pub(super) fn proposed(&mut self, at: Version, now: Mono) {
         self.proposed.insert(at, now);
+    }
+
+    /// When a leader appended an entry that is not checked yet.
+    pub(super) fn proposed_at(&self, at: Version) -> Option<Mono> {
+        self.proposed.get(&at).copied()
     }
 
     /// Checks an entry when it is first applied. `jumped_ms` is how far clocks may have moved it ahead.

@@ -12,10 +12,12 @@ use norikv_node::host::Task;
 use norikv_node::io::Input;
 use norikv_node::{Event, Lane, RequestId};
 use norikv_placement::Tenant;
+use norikv_protocol::namespace::{self, KeyRange, Range, Step};
 use norikv_protocol::{Call, Consistency, Get, Put, Scan, Source};
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, Prng};
 
 use super::capacity::{Capacity, Rates};
+use super::leases::Holders;
 use super::{APPEND_BYTES, GROUPS, RESPONSE_BYTES, Stall, TICK, groups};
 use crate::cluster::config::Tuning;
 use crate::cluster::plan::{Action, Entry};
@@ -35,6 +37,8 @@ pub(super) struct Driver {
     pub(super) small_tenant: &'static str,
     pub(super) elections: u64,
     pub(super) resent_entries: u64,
+    /// If set, the load and the small requests go to their namespaces.
+    pub(super) holders: Option<Holders>,
     /// The last entry that each replica was sent.
     last_sent: BTreeMap<(NodeId, GroupId), LogIndex>,
     prng: Prng,
@@ -123,6 +127,7 @@ impl Driver {
             small_tenant: "small",
             elections: 0,
             resent_entries: 0,
+            holders: None,
             last_sent: BTreeMap::new(),
             prng: Prng::new(seed),
             last_request: 0,
@@ -161,6 +166,7 @@ impl Driver {
                 next_small += SMALL_INTERVAL;
                 self.send_small();
             }
+            self.send_renewals();
             self.tick()?;
         }
         Ok(core::mem::take(&mut self.phase))
@@ -188,6 +194,37 @@ impl Driver {
         Ok(())
     }
 
+    /// Creates two namespaces with leases in `group`. From then on the load writes to one of them.
+    pub(super) fn switch_to_namespaces(&mut self, group: GroupId) -> Result<(), Stall> {
+        let names = ["load", "other"].map(|prefix| {
+            let name = self.key_in(group, prefix);
+            let name = core::str::from_utf8(&name)
+                .ok()
+                .and_then(|it| it.parse().ok());
+            name.expect("it is a valid name")
+        });
+        let holders = Holders::new(names, self.world.now());
+        for call in holders.setup() {
+            self.load_in_progress += 1;
+            self.send(LOAD_TENANT, call);
+            while self.load_in_progress > 0 {
+                self.tick()?;
+            }
+        }
+        self.holders = Some(holders);
+        Ok(())
+    }
+
+    fn send_renewals(&mut self) {
+        let Some(mut holders) = self.holders.take() else {
+            return;
+        };
+        while let Some((holder, call)) = holders.poll(self.world.now()) {
+            holders.note_sent(self.send(LOAD_TENANT, call), holder);
+        }
+        self.holders = Some(holders);
+    }
+
     fn send_load(&mut self) {
         let group = pick(&mut self.prng, &self.loaded_groups);
         if !self.is_reading {
@@ -205,20 +242,25 @@ impl Driver {
     }
 
     fn send_write(&mut self, group: GroupId) {
-        let put = Put::new(
-            self.key_in(group, "load"),
-            Bytes::from(vec![b'x'; self.value_bytes]),
-        );
+        let key = self.key_in(group, "load");
+        let value = Bytes::from(vec![b'x'; self.value_bytes]);
+        let call = match &self.holders {
+            Some(holders) => holders.loaded(Step::Put(namespace::Put::new(key, value))),
+            None => Call::Put(Put::new(key, value)),
+        };
         self.load_in_progress += 1;
-        self.send(LOAD_TENANT, Call::Put(put));
+        self.send(LOAD_TENANT, call);
     }
 
     fn send_small(&mut self) {
         let group = pick(&mut self.prng, &self.healthy_groups);
         let key = self.key_in(group, "small");
-        let call = match self.prng.below(2) {
-            0 => Call::Put(Put::new(key, Bytes::from_static(b"x"))),
-            _ => Call::Get(Get::new(key, Consistency::Linearizable)),
+        let value = Bytes::from_static(b"x");
+        let call = match (self.prng.below(2), &self.holders) {
+            (0, None) => Call::Put(Put::new(key, value)),
+            (_, None) => Call::Get(Get::new(key, Consistency::Linearizable)),
+            (0, Some(holders)) => holders.other(Step::Put(namespace::Put::new(key, value))),
+            (_, Some(holders)) => holders.other(Step::Range(Range::new(KeyRange::Key(key)))),
         };
         self.phase.small_sent += 1;
         let request = self.send(self.small_tenant, call);
@@ -273,6 +315,11 @@ impl Driver {
     }
 
     fn count(&mut self, task: &Task) {
+        if let (Task::Reply { request, result }, Some(holders)) = (task, &mut self.holders)
+            && holders.handle_reply(self.world.now(), *request, result)
+        {
+            return;
+        }
         match task {
             Task::Reply { request, result } => match self.small_requests.remove(request) {
                 Some(sent_at) => {

@@ -35,6 +35,7 @@ pub(crate) enum Caller {
     Client(usize),
     Watcher(usize),
     Task(usize),
+    Namespaces,
     /// The operator. The fields are the target group and whether the call moves replicas.
     Operator(GroupId, bool),
     /// A script, which polls [`Cluster::result`].

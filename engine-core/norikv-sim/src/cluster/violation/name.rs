@@ -71,4 +71,7 @@ names! {
     OutageUnreported: "outage-unreported",
     ForwardedLost: "forwarded-lost",
     NotSerial: "not-serial",
+    NamespaceWrong: "namespace-wrong",
+    RevisionReused: "revision-reused",
+    LeaseEndedEarly: "lease-ended-early",
 }

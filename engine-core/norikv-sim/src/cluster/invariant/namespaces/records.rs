@@ -1,0 +1,68 @@
+//! Counts the stored records of a namespace, by the layout in `docs/formats/namespaces.md`.
+
+use alloc::vec::Vec;
+
+use bytes::Bytes;
+use norikv_protocol::namespace::Name;
+
+use super::model::Model;
+use super::ranges::size;
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Counts {
+    keys: usize,
+    changes: usize,
+    leases: usize,
+    attachments: usize,
+    graves: usize,
+}
+
+/// What a namespace needs once all history below its compaction is swept, and the size of those changes.
+pub(super) fn expected(model: &Model) -> (Counts, u64) {
+    let state = model.current();
+    // The versions that were live before the oldest revision with changes, and all changes since.
+    let first = state.oldest().max(state.began + 1);
+    let (base, events) = match model.keys_at(first - 1).filter(|_| state.began > 0) {
+        Some(base) => (
+            base,
+            model.events(first, state.revision).unwrap_or_default(),
+        ),
+        None => (&*state.keys, Vec::new()),
+    };
+    let counts = Counts {
+        keys: state.keys.len(),
+        changes: base.len() + events.len(),
+        leases: state.leases.len(),
+        attachments: state.keys.values().filter(|it| it.lease != 0).count(),
+        graves: events.iter().filter(|it| it.current.version == 0).count(),
+    };
+    let changes = base
+        .values()
+        .chain(events.iter().map(|event| &event.current));
+    (counts, changes.map(size).sum())
+}
+
+/// Counts those of a group's `records` that belong to the namespace `name`.
+pub(super) fn count(name: &Name, records: &[(Bytes, Bytes)]) -> Counts {
+    let (name, mut counts) = (name.as_str().as_bytes(), Counts::default());
+    for (key, _) in records {
+        let [1, _, _, _, _, 0x0c, length, rest @ ..] = &key[..] else {
+            continue;
+        };
+        let Some([table, ..]) = rest
+            .strip_prefix(name)
+            .filter(|_| usize::from(*length) == name.len())
+        else {
+            continue;
+        };
+        *match table {
+            0 => &mut counts.keys,
+            1 => &mut counts.changes,
+            // A timer that outlives its lease shows up here too.
+            2 | 4 => &mut counts.leases,
+            3 => &mut counts.attachments,
+            _ => &mut counts.graves,
+        } += 1;
+    }
+    counts
+}
