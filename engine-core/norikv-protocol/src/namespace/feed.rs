@@ -24,6 +24,7 @@
 //!
 //! Clients resume after the last revision that they were told, so `progress.rs` has rules of its own.
 
+mod catch_up;
 mod delivery;
 mod index;
 mod progress;
@@ -37,6 +38,7 @@ use core::time::Duration;
 
 use norikv_types::Mono;
 
+use self::catch_up::CatchUps;
 use self::index::Index;
 use self::reader::Reader;
 use self::stream::Stream;
@@ -51,7 +53,7 @@ use crate::Failure;
 /// # The host's duties
 /// 1. After any call, and at [`poll_timeout`](Self::poll_timeout), take [`poll_read`](Self::poll_read)
 ///    until it is `None`. Send each to the namespace, and pass its result to
-///    [`handle_result`](Self::handle_result). A timeout of a few seconds suits all of them.
+///    [`handle_result`](Self::handle_result) exactly once. A timeout of a few seconds suits all of them.
 /// 2. Then take [`poll_output`](Self::poll_output) until it is `None`. Send the notices of a stream in
 ///    order, and report them with [`note_sent`](Self::note_sent).
 #[derive(Debug)]
@@ -69,8 +71,7 @@ pub struct Feed<E> {
     holding: BTreeSet<WatcherId>,
     /// The number of watchers that want previous versions.
     wanting_previous: usize,
-    /// The streams with watchers that are behind.
-    lagging: BTreeSet<StreamId>,
+    catch_ups: CatchUps,
     /// The streams that know the revision for their progress request.
     awaiting_progress: BTreeSet<StreamId>,
     /// What waits for the next read of the current revision, in the order of arrival.
@@ -89,7 +90,7 @@ pub struct FeedLimits {
     pub page_bytes: u32,
     /// A stream with this much unsent is congested.
     pub unsent_bytes: u64,
-    /// What the watchers of one stream may hold back. One whose revision does not fit is compacted.
+    /// What a watcher may hold back. One whose revision does not fit is compacted.
     pub held_bytes: u64,
     /// The time between the progress notices for [`Watch::notifies_progress`].
     pub progress_interval: Duration,
@@ -129,7 +130,7 @@ impl<E: Clone> Feed<E> {
             index: Index::default(),
             holding: BTreeSet::new(),
             wanting_previous: 0,
-            lagging: BTreeSet::new(),
+            catch_ups: CatchUps::default(),
             awaiting_progress: BTreeSet::new(),
             awaiting_revision: Vec::new(),
             poller: Reader::default(),
@@ -168,7 +169,6 @@ impl<E: Clone> Feed<E> {
         let stream = self.stream(watcher.stream);
         stream.watchers.remove(&id);
         stream.behind.remove(&id);
-        stream.held_bytes -= watcher.held_bytes();
         if self.watchers.is_empty() {
             self.position = None;
         }
@@ -181,7 +181,6 @@ impl<E: Clone> Feed<E> {
             self.cancel(watcher);
         }
         self.streams.remove(&id);
-        self.lagging.remove(&id);
         self.awaiting_progress.remove(&id);
     }
 
@@ -196,9 +195,10 @@ impl<E: Clone> Feed<E> {
     }
 
     /// Notes that the `bytes` of an output have left the host's memory.
-    pub fn note_sent(&mut self, stream: StreamId, bytes: u64) {
-        if let Some(stream) = self.streams.get_mut(&stream) {
+    pub fn note_sent(&mut self, id: StreamId, bytes: u64) {
+        if let Some(stream) = self.streams.get_mut(&id) {
             stream.unsent_bytes = stream.unsent_bytes.saturating_sub(bytes);
+            self.catch_ups.enqueue(id, stream);
         }
     }
 
@@ -249,8 +249,8 @@ impl<E: Clone> Feed<E> {
     /// When a failed read can be repeated, if that is after `now`.
     #[must_use]
     pub fn poll_timeout(&self, now: Mono) -> Option<Mono> {
-        let catch_ups = (self.lagging.iter()).map(|stream| self.streams[stream].reader.retry_at());
-        let retries = catch_ups.chain([self.poller.retry_at(), self.revision_reader.retry_at()]);
+        let retries = [self.poller.retry_at(), self.revision_reader.retry_at()];
+        let retries = retries.into_iter().chain(self.catch_ups.retry_at());
         retries.filter(|at| *at > now).min()
     }
 
@@ -293,8 +293,9 @@ impl<E: Clone> Feed<E> {
             revision,
         };
         self.send(stream, created, 0);
-        if start < oldest {
-            return self.end_as_compacted(id, oldest);
+        // A client that is far ahead has seen an import that was lost. It would wait for ever.
+        if start < oldest || start.saturating_sub(revision) > FUTURE_MAX {
+            return self.end_as_compacted(id, oldest.max(1));
         }
         self.position
             .get_or_insert_with(|| Position::start_of(revision + 1));
@@ -345,6 +346,9 @@ impl Default for FeedLimits {
         }
     }
 }
+
+/// How far in the future a watcher may start.
+const FUTURE_MAX: Revision = 1 << 32;
 
 #[cfg(test)]
 mod tests;

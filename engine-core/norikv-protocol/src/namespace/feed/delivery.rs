@@ -2,16 +2,13 @@
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use core::ops::Bound::{Excluded, Unbounded};
 
 use norikv_types::Mono;
 
 use super::watcher::{Encoded, Phase};
-use super::{CloseReason, Feed, Notice, Purpose, ReadId, StreamId, WatcherId};
+use super::{CloseReason, Feed, Notice, WatcherId};
 use crate::Failure;
-use crate::namespace::{
-    Action, Changes, Event, Position, Read, Rejection, Reply, Response, Revision,
-};
+use crate::namespace::{Event, Position, Rejection, Reply, Response, Revision};
 
 /// A page whose events are encoded when a watcher first needs them.
 struct Page<E> {
@@ -120,75 +117,25 @@ impl<E: Clone> Feed<E> {
         }
     }
 
-    /// Starts the read of a watcher that is behind. A stream has one at a time, and none while it is
-    /// congested, so a stalled client costs no reads.
-    pub(super) fn begin_catch_up(&mut self, now: Mono) -> Option<(ReadId, Action)> {
-        self.lagging
-            .retain(|id| !self.streams[id].behind.is_empty());
-        let id = *self.lagging.iter().find(|id| {
-            let stream = &self.streams[id];
-            stream.reader.is_ready(now) && stream.unsent_bytes < self.limits.unsent_bytes
-        })?;
-        let stream = self.streams.get_mut(&id)?;
-        let mut later = stream
-            .behind
-            .range((Excluded(stream.last_reader), Unbounded));
-        stream.last_reader = *later.next().or_else(|| stream.behind.first())?;
-        stream.reader.begin(now, stream.last_reader);
-        let watcher = &self.watchers[&stream.last_reader];
-        let changes = Changes {
-            from: watcher.next,
-            keys: watcher.watch.keys.clone(),
-            with_previous: watcher.watch.with_previous,
-            page_bytes: self.limits.page_bytes,
-        };
-        let read = Action::SerializableRead(Read::Changes(changes));
-        Some((ReadId(Purpose::CatchUp(id)), read))
-    }
-
-    pub(super) fn handle_catch_up(
-        &mut self,
-        now: Mono,
-        stream: StreamId,
-        result: Result<Response, Failure>,
-    ) {
-        let state = self.streams.get_mut(&stream);
-        let id = state.and_then(|state| state.reader.end(now, result.is_ok()));
-        let Some(id) = id.filter(|id| self.watchers.contains_key(id)) else {
-            return;
-        };
-        let reason = match result.map(|response| response.result) {
-            Ok(Ok(Reply::Changes { events, next })) => {
-                let wanted =
-                    (0..events.len()).filter(|nth| self.watchers[&id].wants(&events[*nth]));
-                let wanted = wanted.collect();
-                return self.deliver(id, &mut Page::new(events, next), wanted);
-            }
-            Ok(Err(Rejection::Compacted { oldest })) => return self.end_as_compacted(id, oldest),
-            Ok(result) => CloseReason::Rejected(result.err().unwrap_or(Rejection::Invalid)),
-            Err(failure) if self.stream(stream).reader.give_up(now) => {
-                CloseReason::Unavailable(failure)
-            }
-            Err(_) => return,
-        };
-        self.end_stream(stream, &reason);
+    /// Hands a page that it has read itself to a watcher.
+    pub(super) fn deliver_own(&mut self, id: WatcherId, events: Vec<Event>, next: Position) {
+        let wanted = (0..events.len()).filter(|nth| self.watchers[&id].wants(&events[*nth]));
+        let wanted = wanted.collect();
+        self.deliver(id, &mut Page::new(events, next), wanted);
     }
 
     /// Moves a watcher to the end of `page`, in which it wants these `events`.
     fn deliver(&mut self, id: WatcherId, page: &mut Page<E>, events: Vec<usize>) {
         let (encode, limits) = (self.encode, self.limits);
         let watcher = self.watcher(id);
-        let (stream, held_before) = (watcher.stream, watcher.held_bytes());
         for nth in events {
             watcher.hold(page.encoded(nth, watcher.watch.with_previous, encode));
         }
         watcher.advance_to(page.next);
         let complete = watcher.take_complete();
-        let (next, held_after) = (watcher.next, watcher.held_bytes());
+        let (next, held_bytes) = (watcher.next, watcher.held_bytes());
         self.send_events(id, complete);
-        let stream = self.stream(stream);
-        stream.held_bytes = stream.held_bytes - held_before + held_after;
-        if held_after > held_before && stream.held_bytes > limits.held_bytes {
+        if held_bytes > limits.held_bytes {
             // The client cannot get this revision, and lists the keys again.
             return self.end_as_compacted(id, next.revision + 1);
         }
@@ -243,7 +190,7 @@ impl<E: Clone> Feed<E> {
         } else {
             watcher.phase = Phase::Behind;
             stream.behind.insert(id);
-            self.lagging.insert(watcher.stream);
+            self.catch_ups.enqueue(watcher.stream, stream);
         }
         if is_synced && watcher.held_bytes() > 0 {
             self.holding.insert(id);

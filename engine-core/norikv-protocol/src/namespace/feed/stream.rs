@@ -89,8 +89,8 @@ pub(super) struct Stream {
     pub(super) reader: Reader<WatcherId>,
     pub(super) last_reader: WatcherId,
     pub(super) unsent_bytes: u64,
-    /// The sum over its watchers.
-    pub(super) held_bytes: u64,
+    /// Whether it waits for its turn to read.
+    pub(super) is_queued: bool,
     /// A progress request waits for the next read of the current revision.
     pub(super) wants_revision: bool,
     /// The lowest revision that answers its progress requests so far.

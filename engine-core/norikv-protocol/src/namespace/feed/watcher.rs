@@ -11,7 +11,7 @@ use crate::namespace::{Event, KeyRange, Position, Revision};
 pub struct Watch {
     /// The keys.
     pub keys: KeyRange,
-    /// The first revision; `None` for the one after the current. It may be in the future.
+    /// The first revision; `None` for the one after the current. It may be up to 2³² in the future.
     pub start: Option<Revision>,
     /// Whether events have the version before them.
     pub with_previous: bool,

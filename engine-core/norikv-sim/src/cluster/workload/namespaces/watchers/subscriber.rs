@@ -136,7 +136,10 @@ impl Subscriber {
                 let (newest, own_oldest) = cluster.invariants().namespaces.revisions(name);
                 let is_true = oldest <= own_oldest || newest == 0 || is_split;
                 let may_be_too_large = limits.held_bytes < FeedLimits::default().held_bytes / 64;
-                if watch.start >= Some(oldest) || !(is_true || may_be_too_large) {
+                // It has seen an import that the group has lost since.
+                let is_far_ahead = is_split && watch.start > Some(oldest + (1 << 32));
+                if (watch.start >= Some(oldest) && !is_far_ahead) || !(is_true || may_be_too_large)
+                {
                     return Err(format!(
                         "{watch:?} is told that the oldest revision is {oldest}"
                     ));
