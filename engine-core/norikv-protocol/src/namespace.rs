@@ -52,9 +52,9 @@ pub mod limits {
     pub const PARTS: usize = 1_024;
     /// The levels of a transaction.
     pub const DEPTH: usize = 32;
-    /// The keys and older versions that one write may visit.
+    /// The keys and older versions that one transaction may visit.
     pub const VISITS: u64 = 100_000;
-    /// The keys and values that one write may read and store, in bytes.
+    /// The keys and values that one transaction may read and store, in bytes.
     pub const WORK_BYTES: u64 = 64 << 20;
     /// One response, in bytes. A range in the order of its keys comes in pages, and has no such limit.
     pub const RESPONSE_BYTES: u64 = 8 << 20;
@@ -70,7 +70,7 @@ pub mod limits {
     pub const TTL_MIN: u64 = 2;
     /// The longest time to live, in seconds.
     pub const TTL_MAX: u64 = 9_000_000_000;
-    /// The leases in one renewal. Its log entry is then small enough to pass even on a full disk.
+    /// The leases in one renewal, and in one log entry.
     pub const RENEWALS: usize = 384;
     /// The keys and leases in one [`Load`](super::Load).
     pub const LOAD_ITEMS: usize = 8_192;

@@ -46,6 +46,9 @@ mod sweep;
 mod txn;
 mod versions;
 
+use alloc::collections::BTreeSet;
+
+use bytes::Bytes;
 use norikv_protocol::namespace::{Name, Position, Rejection, Reply, Response, Revision, Write};
 use norikv_types::{GroupId, LogIndex, WallMs};
 
@@ -71,6 +74,8 @@ struct Namespace<'a, V> {
     now: WallMs,
     /// The number of keys that the entry has changed so far.
     changed_keys: u32,
+    /// The keys that its steps have deleted.
+    deleted_keys: BTreeSet<Bytes>,
 }
 
 /// Runs `op` as the entry that `record` describes. A rejected one leaves `changes` as they were.
@@ -113,6 +118,7 @@ impl<'a, V: StateView> Namespace<'a, V> {
             index,
             now,
             changed_keys: 0,
+            deleted_keys: BTreeSet::new(),
         })
     }
 

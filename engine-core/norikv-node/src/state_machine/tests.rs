@@ -64,7 +64,10 @@ impl Cursor for MapCursor {
 }
 
 impl MapView {
-    fn write(&mut self, changes: &Changes) {
+    pub(super) fn write(&mut self, changes: &Changes) {
+        if let Some(range) = changes.deleted_range() {
+            self.0.retain(|key, _| !range.contains(key));
+        }
         for (key, value) in changes.iter() {
             match value {
                 Some(value) => self.0.insert(key.clone(), value.clone()),

@@ -179,7 +179,7 @@ impl Request {
             Action::Renew(_)
                 | Action::Poll(_)
                 | Action::Read(Read::NextPage { .. })
-                | Action::SerializableRead(Read::NextPage { .. })
+                | Action::SerializableRead(Read::NextPage { .. } | Read::Changes(_))
         )
     }
 
@@ -217,7 +217,7 @@ impl Read {
     pub fn is_point(&self) -> bool {
         match self {
             Self::Range { range, .. } => range.is_point(),
-            Self::Txn(txn) => txn.is_point() && txn.steps().count() + txn.comparisons.len() <= 8,
+            Self::Txn(txn) => txn.is_point() && txn.parts() <= 8,
             Self::Lease { lists_keys, .. } => !lists_keys,
             Self::Status => true,
             Self::NextPage { .. } | Self::Changes(_) | Self::Leases => false,

@@ -128,6 +128,7 @@ pub enum Rejection {
     LeaseNotFound,
     LeaseExists,
     QuotaExceeded,
+    HistoryFull,
     EmptyKey,
     DuplicateKey,
     KeyTooLong,
@@ -188,6 +189,7 @@ impl fmt::Display for Rejection {
             Self::LeaseNotFound => "the lease does not exist; it may have expired",
             Self::LeaseExists => "a lease with this id already exists",
             Self::QuotaExceeded => "the namespace's quota is used up; delete keys, or raise it",
+            Self::HistoryFull => "the history grows faster than it is swept; retry later",
             Self::EmptyKey => "the key is empty",
             Self::DuplicateKey => "the request would write a key twice",
             Self::KeyTooLong => "a key is longer than 4 KiB",
@@ -196,9 +198,11 @@ impl fmt::Display for Rejection {
                 "the transaction has over 128 steps in a branch, 1,024 parts or 32 levels; split it"
             }
             Self::TooMuchWork => {
-                "the write would visit over 100,000 keys or 64 MiB; use smaller ranges"
+                "the transaction would visit over 100,000 keys or 64 MiB; use smaller ranges"
             }
-            Self::ResponseTooLarge => "the response would have over 8 MiB; set a lower limit",
+            Self::ResponseTooLarge => {
+                "the response, or the values to sort, would have over 8 MiB; set a lower limit"
+            }
             Self::TtlTooLarge => "the time to live is over 9,000,000,000 seconds",
             Self::TooManyLeases => "the namespace has 100,000 leases; let keys share them",
             Self::LeaseFull => "the lease has 100,000 keys, or 16 MiB of them; use another lease",

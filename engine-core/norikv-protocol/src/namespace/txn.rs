@@ -147,8 +147,8 @@ impl Txn {
             .any(|step| matches!(step, Step::Put(_) | Step::Delete(_)))
     }
 
-    /// Whether it names every key that it visits, and reads no old version. Its work is then in
-    /// proportion to its size.
+    /// Whether it names every key that it visits, and reads at most a few values, and no old
+    /// version. Its work is then about in proportion to its size.
     #[must_use]
     pub fn is_point(&self) -> bool {
         let is_point = |step: &Step| match step {
@@ -156,7 +156,18 @@ impl Txn {
             Step::Delete(delete) => delete.keys.is_single(),
             Step::Put(_) | Step::Txn(_) => true,
         };
-        self.steps().all(is_point) && self.all_comparisons().all(|it| it.keys.is_single())
+        let compared_values = self.all_comparisons().filter(|it| it.needs_value()).count();
+        self.steps().all(is_point)
+            && self.all_comparisons().all(|it| it.keys.is_single())
+            && self
+                .returned_keys_max()
+                .saturating_add(compared_values as u64)
+                <= 4
+    }
+
+    /// The number of its comparisons and steps, with those of nested transactions.
+    pub(super) fn parts(&self) -> usize {
+        self.steps().count() + self.all_comparisons().count()
     }
 
     /// The most keys that its response can have.

@@ -17,7 +17,7 @@
 //! 3. Whenever the history is broken, the revision jumps to that bound, and so above all earlier ones. This
 //!    covers those of a namespace whose creation was lost too.
 
-use norikv_protocol::namespace::{Position, Rejection, Revision, Settings, Status};
+use norikv_protocol::namespace::{Position, Rejection, Revision, Settings, Status, limits};
 use norikv_types::{LogIndex, WallMs};
 use serde::{Deserialize, Serialize};
 
@@ -35,7 +35,7 @@ pub(super) struct Head {
     /// How far an import has put the revision ahead of the log index.
     pub(super) lead: u64,
     /// The first revision of the unbroken history. It has no changes.
-    began: Revision,
+    pub(super) began: Revision,
     pub(super) revision: Revision,
     compacted: Revision,
     /// The first change whose predecessor is still stored.
@@ -186,7 +186,7 @@ impl Head {
         (self.sweep).take_if(|sweep| sweep.revision <= self.swept.revision);
         if self.swept.revision < self.compacted {
             // Fast writers would fill the disk during the delay.
-            let is_urgent = self.stored_bytes.saturating_sub(self.live_bytes) / 2 > quota_bytes;
+            let is_urgent = self.history_bytes() / 2 > quota_bytes;
             let delay_ms = if is_urgent {
                 0
             } else {
@@ -267,6 +267,16 @@ impl Head {
         Ok(())
     }
 
+    /// Sweeps share the log with the writes, and can fall behind them for good unless those wait.
+    pub(super) const fn check_history(&self) -> Result<(), Rejection> {
+        // The constant keeps a small quota from slowing its writers down.
+        let excess = self.history_bytes().saturating_sub(limits::WORK_BYTES);
+        if self.sweep.is_some() && excess / 3 > self.settings.quota_bytes {
+            return Err(Rejection::HistoryFull);
+        }
+        Ok(())
+    }
+
     /// The revision in a response.
     pub(super) fn public_revision(&self) -> Revision {
         self.check_open().map_or(0, |()| self.revision)
@@ -287,6 +297,10 @@ impl Head {
             self.compacted <= self.revision,
             "the current revision is readable"
         );
+    }
+
+    const fn history_bytes(&self) -> u64 {
+        self.stored_bytes.saturating_sub(self.live_bytes)
     }
 
     fn oldest(&self) -> Revision {

@@ -12,7 +12,7 @@
 //! belongs to, and loads are numbered.
 
 use norikv_protocol::namespace::{Load, Position, Rejection, Reply, Revision, Settings, limits};
-use norikv_types::LogIndex;
+use norikv_types::{LogIndex, WallMs};
 
 use super::Namespace;
 use super::head::State;
@@ -105,10 +105,12 @@ impl<V: StateView> Namespace<'_, V> {
             State::Loading { loads, .. } if loads == all => {}
             _ => return Err(Rejection::Outdated.into()),
         }
-        // Two clusters that import the same backup share no index. But a revision rises by less than one per
-        // microsecond, so the time keeps their revisions apart.
-        let microseconds = self.now.0.saturating_mul(1_000).min(TIME_REVISION_MAX);
-        let revision = microseconds.max(self.index.0 + self.head.lead.max(source));
+        let lowest = (self.index.0 + self.head.lead).max(source + 1);
+        // The source may have gone on after its backup, and so may an earlier import of that. But a revision
+        // rises by less than one per microsecond, so adding the time passes them both.
+        let microseconds = (self.now.0.saturating_sub(TIME_ORIGIN.0)).saturating_mul(1_000);
+        // Even an absurd clock must leave room below the maximum of etcd's `int64`.
+        let revision = lowest + microseconds.min(limits::IMPORTED_REVISION.saturating_sub(lowest));
         self.head.lead = revision - self.index.0;
         self.head.begin_at(revision);
         for (id, lease) in self.all_leases()? {
@@ -126,5 +128,5 @@ impl<V: StateView> Namespace<'_, V> {
     }
 }
 
-/// Even an absurd clock must leave room below the maximum of etcd's `int64`.
-const TIME_REVISION_MAX: Revision = limits::IMPORTED_REVISION;
+/// 1 January 2025. Each import adds the time since then, so a recent origin keeps the numbers small.
+const TIME_ORIGIN: WallMs = WallMs(1_735_689_600_000);

@@ -121,8 +121,9 @@ impl<'a, V: StateView> Store<'a, V> {
 }
 
 impl Budget {
-    /// All groups of a node share one thread for their entries, so none may take long.
-    pub(super) const fn of_write() -> Self {
+    /// All groups of a node share one thread for their entries, and a few for reads. A transaction can repeat
+    /// a costly step a thousand times.
+    pub(super) const fn of_txn() -> Self {
         Self::new(limits::VISITS, limits::WORK_BYTES)
     }
 

@@ -23,7 +23,6 @@ enum Planned<'a> {
 
 impl<V: StateView> Namespace<'_, V> {
     pub(super) fn write_txn(&mut self, txn: &Txn) -> Result<Reply, Abort> {
-        self.store.budget = Budget::of_write();
         let live_bytes_before = self.head.live_bytes;
         let reply = self.run_txn(txn)?;
         self.head.check_quota(live_bytes_before)?;
@@ -31,6 +30,7 @@ impl<V: StateView> Namespace<'_, V> {
     }
 
     pub(super) fn run_txn(&mut self, txn: &Txn) -> Result<Reply, Abort> {
+        self.store.budget = Budget::of_txn();
         // All comparisons see the state before the transaction, so they come first.
         let mut plan = Vec::new();
         self.plan(txn, &mut plan)?;
@@ -80,6 +80,7 @@ impl<V: StateView> Namespace<'_, V> {
     }
 
     fn put(&mut self, put: &Put) -> Result<StepResult, Abort> {
+        self.head.check_history()?;
         let old = self.live_record(&put.key)?;
         let existing = || old.ok_or(Rejection::KeyNotFound);
         let lease = put
@@ -125,6 +126,7 @@ impl<V: StateView> Namespace<'_, V> {
                 previous.push(self.previous(&record)?);
             }
             self.detach(record.lease, &key)?;
+            self.deleted_keys.insert(key.clone());
             self.bury(key, &record);
         }
         Ok(StepResult::Delete {

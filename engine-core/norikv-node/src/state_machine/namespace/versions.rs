@@ -10,7 +10,7 @@ use core::iter;
 
 use bytes::Bytes;
 use norikv_protocol::namespace::{
-    Changes, Event, KeyRange, KeyValue, Position, Reply, Revision, limits,
+    Changes, Event, KeyRange, KeyValue, Position, Rejection, Reply, Revision, limits,
 };
 
 use super::Namespace;
@@ -56,12 +56,16 @@ impl<V: StateView> Namespace<'_, V> {
             self.store.budget.visit()?;
             Ok(generation)
         });
-        counted.filter(move |generation| {
-            generation.as_ref().map_or(true, |generation| {
-                generation.record.create_revision <= revision
-                    && generation.deleted_at.is_none_or(|at| at > revision)
+        let refusal = self.visit_deleted(keys).err().map(|it| Err(it.into()));
+        refusal
+            .into_iter()
+            .chain(counted)
+            .filter(move |generation| {
+                generation.as_ref().map_or(true, |generation| {
+                    generation.record.create_revision <= revision
+                        && generation.deleted_at.is_none_or(|at| at > revision)
+                })
             })
-        })
     }
 
     /// The version at `revision` of a generation that was live then.
@@ -110,37 +114,47 @@ impl<V: StateView> Namespace<'_, V> {
         self.head.check_watchable(request.from)?;
         let end = Position::start_of(self.head.revision + 1);
         let bytes_max = u64::from(request.page_bytes.min(limits::PAGE_BYTES));
-        let (mut events, mut bytes, mut last) = (Vec::new(), 0, None::<Position>);
+        // Every revision but the first has a change, so a gap would silently cost a watcher its events.
+        let check_gap = |expected: Position, found: Position| {
+            let may_have_ended = expected.sequence > 0 || expected.revision == self.head.began;
+            let is_next_revision = found == Position::start_of(expected.revision + 1);
+            if found <= expected || (may_have_ended && is_next_revision) {
+                return Ok(());
+            }
+            Err(missing(&self.store.layout.change(expected)))
+        };
+        let (mut events, mut bytes, mut expected) = (Vec::new(), 0, request.from);
         for change in self.history(request.from, end) {
             let (position, change) = change?;
-            // Every revision has a change, so a gap would silently cost a watcher its events.
-            if let Some(last) = last
-                && position != Position::new(last.revision, last.sequence + 1)
-                && position != Position::start_of(last.revision + 1)
-            {
-                return Err(missing(&self.store.layout.change(last)).into());
-            }
+            check_gap(expected, position)?;
             let is_wanted = request.keys.contains(&change.key);
             let previous = (change.previous).filter(|_| is_wanted && request.with_previous);
             // Unwanted changes count too, or a narrow watch could read the whole history at once.
             bytes += change.bytes();
             bytes += previous.map_or(0, |(_, size)| item_bytes(&change.key, size));
-            if bytes > bytes_max && last.is_some() {
+            if bytes > bytes_max && expected > request.from {
                 let next = position;
                 return Ok(Reply::Changes { events, next });
             }
-            last = Some(position);
+            expected = Position::new(position.revision, position.sequence + 1);
             if is_wanted {
                 let previous = previous.map(|(at, _)| self.item_at(at)).transpose()?;
                 let current = change.into_item(position);
                 events.push(Event::new(position.sequence, current, previous));
             }
         }
+        check_gap(expected, end)?;
         Ok(Reply::Changes { events, next: end })
     }
 
     pub(super) fn live_record(&self, key: &[u8]) -> Result<Option<KeyRecord>, PortError> {
         self.store.get(&self.store.layout.key(key))
+    }
+
+    /// A scan yields no key that an earlier step has deleted, but it walks over each.
+    fn visit_deleted(&self, keys: &KeyRange) -> Result<(), Rejection> {
+        let later = self.deleted_keys.range::<Bytes, _>(keys.start()..);
+        (later.take_while(|key| keys.contains(key))).try_for_each(|_| self.store.budget.visit())
     }
 
     fn change_at(&self, position: Position) -> Result<Change, Abort> {

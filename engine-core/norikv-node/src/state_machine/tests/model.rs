@@ -123,7 +123,8 @@ impl Model {
             | Operation::Commit(_)
             | Operation::Abort(_)
             | Operation::Finish { .. }
-            | Operation::Forget(_) => {
+            | Operation::Forget(_)
+            | Operation::Namespace { .. } => {
                 unreachable!("not drawn")
             }
             Operation::Tick => Outcome::Written { version },

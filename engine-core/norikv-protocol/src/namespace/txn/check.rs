@@ -19,7 +19,7 @@ impl Txn {
     pub(in crate::namespace) fn check(&self) -> Result<(), Rejection> {
         // This comes first, since it bounds the cost of the other checks.
         self.check_shape(limits::STEPS, limits::DEPTH)?;
-        if self.steps().count() + self.all_comparisons().count() > limits::PARTS {
+        if self.parts() > limits::PARTS {
             return Err(Rejection::TooManySteps);
         }
         let mut bytes = 0;

@@ -60,11 +60,31 @@ pub(super) fn select(keys: &Keys, range: &Range, revision: Revision) -> RangePag
             item.value = Bytes::new();
         }
         if !page.has_more {
-            page.protobuf_bytes += item.protobuf_bytes(item.value.len() as u64);
+            page.protobuf_bytes += protobuf_bytes(&item);
             page.items.push(item);
         }
     }
     page
+}
+
+/// A field is a tag and a varint, and is left out if that is 0. The varint of a string is its length.
+fn protobuf_bytes(item: &KeyValue) -> u64 {
+    let field = |varint: u64| match varint {
+        0 => 0,
+        _ => 1 + u64::from((u64::BITS - varint.leading_zeros()).div_ceil(7)),
+    };
+    let (key, value) = (item.key.len() as u64, item.value.len() as u64);
+    let (created, modified) = (item.create_revision, item.mod_revision);
+    let varints = [
+        key,
+        value,
+        created,
+        modified,
+        item.version,
+        item.lease.cast_unsigned(),
+    ];
+    let message = key + value + varints.into_iter().map(field).sum::<u64>();
+    field(message) + message
 }
 
 /// The first page of a `whole` result, if that has `length` items.
