@@ -8,6 +8,7 @@ mod catching_up;
 mod corruption;
 mod holds;
 mod local_replica;
+mod pieces;
 mod release;
 mod retention;
 mod send_windows;
@@ -440,13 +441,21 @@ impl LocalReplicas {
         self.input(cx, group, input);
     }
 
-    /// Passes committed entries to the host.
-    pub(crate) fn apply(&mut self, cx: &mut Context, group: GroupId, entries: Entries) {
+    /// Passes committed entries to the host. `note_batch` sees each batch in which they will be applied.
+    pub(crate) fn apply(
+        &mut self,
+        cx: &mut Context,
+        group: GroupId,
+        entries: Entries,
+        note_batch: impl FnMut(&Entries),
+    ) {
         if let Some(replica) = self.by_group.get_mut(group) {
             replica.time_history.note(newest_stamp(&entries), cx.now);
             replica.note_configurations(&entries, cx.config.id);
         }
-        self.apply_or_hold(cx, group, entries);
+        if let Some(batch) = self.holds.pieces.add(group, entries, note_batch) {
+            self.apply_or_hold(cx, group, batch);
+        }
     }
 
     /// Advances the applied index past `results`.
@@ -482,6 +491,9 @@ impl LocalReplicas {
             cx.outbox.push_back(Output::Flush);
         }
         self.holds.note_applied(group);
+        if let Some(piece) = self.holds.pieces.next(group) {
+            self.apply_or_hold(cx, group, piece);
+        }
         cx.metrics.raft.applied.add(results.len() as u64);
         cx.emit_event(Event::Applied { group, version });
         self.input(cx, group, raft::Input::Applied(version.index));

@@ -2,6 +2,7 @@
 //!
 //! **Invariant: variants are only appended.** A variant's position is its tag in the log.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -64,15 +65,24 @@ impl NamespaceOp {
         }
     }
 
-    /// Whether a client's write may cost far more than its size suggests.
+    /// Whether a client's write may take far longer than its size suggests.
     pub(crate) fn is_wide(&self) -> bool {
-        let keeps_value = |step: &Step| matches!(step, Step::Put(put) if put.value.is_none());
         match self {
-            Self::Write(Write::Txn(txn)) => !txn.is_point() || txn.steps().any(keeps_value),
+            Self::Write(Write::Txn(txn)) => !txn.is_point() || self.may_write_much(),
             Self::Write(write) => matches!(write, Write::Revoke(_) | Write::Open { .. }),
             // Each of these has a bounded number in flight.
             Self::Renew(_) | Self::Expire(_) | Self::Sweep(_) => false,
         }
+    }
+
+    /// Whether it is a transaction that may store far more than its size suggests.
+    pub(crate) fn may_write_much(&self) -> bool {
+        let is_amplified = |step: &Step| match step {
+            Step::Put(put) => put.value.is_none(),
+            Step::Delete(delete) => !delete.keys.is_single(),
+            _ => false,
+        };
+        matches!(self, Self::Write(Write::Txn(txn)) if txn.steps().any(is_amplified))
     }
 
     /// Whether it is within the limits that bound the work of an entry.
@@ -136,11 +146,29 @@ impl Command {
         Some(postcard::take_from_bytes(fields).ok()?.0)
     }
 
+    /// Whether it renews or expires leases, or sweeps. The node bounds these itself.
+    pub(crate) fn is_namespace_upkeep(encoded: &[u8]) -> bool {
+        Self::namespace_of(encoded).is_some() && Self::purpose(encoded) == Purpose::Upkeep
+    }
+
     /// See [`NamespaceOp::is_wide`].
     pub(crate) fn is_wide(encoded: &[u8]) -> bool {
-        Self::namespace_of(encoded).is_some()
-            && Self::decode(encoded).is_ok_and(
-                |command| matches!(command.operation, Operation::Namespace { op, .. } if op.is_wide()),
-            )
+        Self::namespace_op(encoded).is_some_and(|op| op.is_wide())
+    }
+
+    /// See [`Write::response_bytes_max`]; 0 for other commands.
+    pub(crate) fn namespace_response_bytes_max(encoded: &[u8]) -> u64 {
+        match Self::namespace_op(encoded).as_deref() {
+            Some(NamespaceOp::Write(write)) => write.response_bytes_max(),
+            _ => 0,
+        }
+    }
+
+    fn namespace_op(encoded: &[u8]) -> Option<Box<NamespaceOp>> {
+        Self::namespace_of(encoded)?;
+        match Self::decode(encoded).ok()?.operation {
+            Operation::Namespace { op, .. } => Some(op),
+            _ => None,
+        }
     }
 }

@@ -34,8 +34,8 @@ impl Node {
             raft::Output::Send { to, .. } if self.map.was_removed(to) => {}
             raft::Output::Send { to, message } => replicas.send(cx, group, to, message),
             raft::Output::Apply { entries } => {
-                self.watches.begin_apply(group, &entries);
-                replicas.apply(cx, group, entries);
+                let watches = &mut self.watches;
+                replicas.apply(cx, group, entries, |it| watches.begin_apply(group, it));
             }
             raft::Output::FetchEntries {
                 reader,

@@ -10,6 +10,7 @@ use nori_raft::Entries;
 use norikv_types::GroupId;
 
 use super::LocalReplicas;
+use super::pieces::Pieces;
 use crate::PortError;
 use crate::base::context::Context;
 use crate::io::Output;
@@ -19,6 +20,8 @@ pub(super) struct Holds {
     held: Vec<(GroupId, Vec<Entries>)>,
     /// The groups whose last apply has met damage.
     stuck: Vec<(GroupId, PortError)>,
+    /// They come after the held entries.
+    pub(super) pieces: Pieces,
 }
 
 impl Holds {
@@ -29,6 +32,7 @@ impl Holds {
     /// Drops the entries of a replica that is removed, or whose snapshot covers them.
     pub(super) fn forget(&mut self, group: GroupId) {
         self.held.retain(|(own, _)| *own != group);
+        self.pieces.forget(group);
         self.note_applied(group);
     }
 }
