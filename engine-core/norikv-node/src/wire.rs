@@ -449,7 +449,7 @@ impl Work {
 
     /// Whether it keeps the leases of a namespace alive, or ends them. It is tiny, and must not wait for a link.
     pub(crate) fn is_lease_upkeep(&self) -> bool {
-        self.namespace().is_some() && self.purpose() == Some(Purpose::Upkeep)
+        (self.command()).is_some_and(|command| Command::is_namespace_upkeep(command))
     }
 
     pub(crate) const fn is_watch(&self) -> bool {
@@ -502,7 +502,8 @@ impl Work {
             Self::Namespace(read)
                 if read.role != ReadRole::Poll && read.lookup.client_read().is_some() =>
             {
-                if read.consistency != Consistency::StaleOk {
+                // A poll can check only whether its own replica is current.
+                if read.consistency != Consistency::StaleOk || read.role == ReadRole::Internal {
                     read.consistency = Consistency::Follower;
                 }
                 Some(work)

@@ -29,8 +29,8 @@ pub(crate) struct MapTaskId(pub(crate) u64);
 pub(crate) enum NamespaceTask {
     /// The lookup of this poll.
     Poll(PendingId),
-    /// A batch of renewals.
-    Renewals,
+    /// The batch of renewals that begins with this one.
+    Renewals(PendingId),
     /// A step of the leader of this term: the list of the namespaces that need it,
     Discovery(Term),
     /// a step towards the end of leases,
@@ -41,7 +41,7 @@ pub(crate) enum NamespaceTask {
 
 impl NamespaceTask {
     pub(crate) const fn is_leader_duty(self) -> bool {
-        !matches!(self, Self::Poll(_) | Self::Renewals)
+        !matches!(self, Self::Poll(_) | Self::Renewals(_))
     }
 }
 

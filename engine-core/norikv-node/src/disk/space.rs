@@ -148,6 +148,8 @@ pub(crate) fn admit(
         None if leader.id == GroupId::MAP => Admission::Propose,
         // The transaction's locks have decided about its space.
         None if Command::purpose(command) == Purpose::Unlock => Admission::Propose,
+        // Leases must not depend on the disk, and sweeps free space.
+        None if Command::is_namespace_upkeep(command) => Admission::Propose,
         // Deletes take space too, until a compaction has caught up with them.
         None if !may_store(command) => {
             let is_flood = !is_small && volume.is_exhausted() && !volume.has_credit(leaders);
@@ -195,7 +197,7 @@ fn cost(command: &[u8]) -> u64 {
             ..
         }) => padding(&txn, value_bytes_max),
         Some(Operation::Lock(lock)) => lock.stored_bytes,
-        Some(Operation::Namespace { op, .. }) => u64::from(op.is_wide()) * WIDE_WRITE_BYTES,
+        Some(Operation::Namespace { op, .. }) => u64::from(op.may_write_much()) * WIDE_WRITE_BYTES,
         Some(
             Operation::Put { .. }
             | Operation::Delete { .. }

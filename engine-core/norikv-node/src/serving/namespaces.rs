@@ -143,7 +143,9 @@ impl Namespaces {
     ) {
         match task {
             NamespaceTask::Poll(id) => self.polls.handle_lookup(env, id, request, result),
-            NamespaceTask::Renewals => self.renewals.handle_batch(env, request, result),
+            NamespaceTask::Renewals(first) => {
+                self.renewals.handle_batch(env, (first, request), &result)
+            }
             NamespaceTask::Discovery(term)
             | NamespaceTask::Expiry(term)
             | NamespaceTask::Sweep(term) => {
@@ -174,10 +176,12 @@ impl Namespaces {
     }
 
     pub(crate) fn poll_timeout(&self) -> Option<Mono> {
-        self.upkeep.poll_timeout()
+        let timeouts = [self.renewals.poll_timeout(), self.upkeep.poll_timeout()];
+        timeouts.into_iter().flatten().min()
     }
 
     pub(crate) fn handle_timeout(&mut self, env: &mut Env<'_>) {
+        self.renewals.handle_timeout(env);
         self.upkeep.handle_timeout(env);
     }
 }

@@ -37,6 +37,7 @@ mod long_log;
 mod map;
 mod moves;
 mod names;
+mod namespaces;
 mod operations;
 mod overload;
 mod reach;

@@ -62,7 +62,7 @@ impl LeaseClock {
         }
     }
 
-    /// Call it a few times per second, unless the replica is blocked.
+    /// Call it a few times per second, unless the replica is blocked, or its writes are paused.
     pub(super) fn step(&mut self, sample: Sample) {
         if sample.applied < self.awaited {
             return;

@@ -1,8 +1,11 @@
 //! Batches the renewals of each namespace.
 //!
-//! A renewal that is shed or queued can cost a client its lock, so renewals bypass admission control. This
-//! bounds them instead: **a node has one batch per namespace in flight**, and the other renewals wait for the
-//! next. The busier the log, the larger the batches.
+//! A renewal that is shed or queued can cost a client its lock, so renewals bypass admission control. They are
+//! bounded here instead: a node accepts as many at a time as a namespace can have leases, and those that arrive
+//! while a batch is in flight share the next entries.
+//!
+//! **Invariant: no renewal waits here for longer than [`WAIT_MAX`].** The batch before it may be lost, and the
+//! leader's lease clock knows nothing about this wait.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, VecDeque};
@@ -12,7 +15,7 @@ use core::time::Duration;
 
 use norikv_protocol::namespace::{self, LeaseId, Name, Reply, limits};
 use norikv_protocol::{Answer, Failure};
-use norikv_types::{ErrorKind, GroupId};
+use norikv_types::{ErrorKind, GroupId, Mono};
 
 #[cfg(feature = "mutants")]
 use super::mutants;
@@ -22,16 +25,22 @@ use crate::command::NamespaceOp;
 use crate::response::Response;
 use crate::serving::requests::{Action, Client, NewRequest, PendingRequest, Requests, Stage};
 
-/// Exactly the namespaces that have a batch in flight.
 #[derive(Debug, Default)]
-pub(super) struct Renewals(BTreeMap<Name, Queue>);
+pub(super) struct Renewals {
+    /// Exactly the namespaces that have a batch in flight.
+    queues: BTreeMap<Name, Queue>,
+    /// When all waiting renewals are sent. It is set while there are any.
+    flush_at: Option<Mono>,
+}
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Queue {
-    in_flight: Vec<Renewal>,
+    group: GroupId,
     waiting: VecDeque<Renewal>,
-    /// The batches in a row that have timed out.
-    timeouts: u32,
+    /// The batches, by the id of their first renewal.
+    in_flight: BTreeMap<PendingId, Vec<Renewal>>,
+    /// The sum of [`weight`] over all of them.
+    weight: u64,
 }
 
 #[derive(Debug)]
@@ -49,98 +58,104 @@ impl Renewals {
         leases: Vec<LeaseId>,
         request: NewRequest,
     ) -> Result<(), Failure> {
-        let queue = self.0.entry(name.clone()).or_default();
-        // Requests time out in about the order of their arrival.
-        while (queue
-            .waiting
-            .pop_front_if(|first| !first.is_waiting(env.requests)))
-        .is_some()
-        {}
-        if queue.waiting.len() >= WAITING_MAX {
-            let message = format!(
-                "{WAITING_MAX} renewals of the namespace {name} are waiting; send several leases in each"
-            );
+        let queue = self.queues.entry(name.clone()).or_insert_with(|| Queue {
+            group: request.group,
+            waiting: VecDeque::new(),
+            in_flight: BTreeMap::new(),
+            weight: 0,
+        });
+        if queue.weight >= limits::LEASES {
+            let count = queue.weight;
+            let message =
+                format!("{count} renewals of the namespace {name} are in progress; retry later");
             return Err(Failure::refused(ErrorKind::Overloaded, message));
         }
-        let group = request.group;
         let request = env.requests.insert(env.cx, request);
         env.requests.wait_in(request, Stage::Batched);
+        queue.weight += weight(&leases);
         queue.waiting.push_back(Renewal { request, leases });
         if queue.in_flight.is_empty() {
-            queue.send_batch(env, group, name);
+            queue.flush(env, name);
+        } else {
+            self.flush_at.get_or_insert(env.cx.now + WAIT_MAX);
         }
         Ok(())
     }
 
+    /// Handles the result of the batch that begins with the renewal `first`.
     pub(super) fn handle_batch(
         &mut self,
         env: &mut Env<'_>,
-        batch: &PendingRequest,
-        result: Result<Response, Failure>,
+        (first, batch): (PendingId, &PendingRequest),
+        result: &Result<Response, Failure>,
     ) {
-        let entry = batch
-            .work
-            .namespace()
-            .and_then(|name| self.0.remove_entry(name));
+        let entry = (batch.work.namespace()).and_then(|name| self.queues.remove_entry(name));
         let (name, mut queue) = entry.expect("a batch has a queue");
-        let renewals = core::mem::take(&mut queue.in_flight);
-        if result.is_err() && env.cx.now >= batch.deadline {
-            // Its frame may be lost, and the clients have more time than one attempt.
-            queue.timeouts += 1;
-            (renewals.into_iter().rev()).for_each(|renewal| queue.waiting.push_front(renewal));
-        } else {
-            queue.timeouts = 0;
-            let mut offset = 0;
-            for renewal in renewals {
-                let own = offset..offset + renewal.leases.len();
-                offset = own.end;
-                if renewal.is_waiting(env.requests) {
-                    env.requests.defer(renewal.request, share_of(&result, own));
-                }
+        let mut offset = 0;
+        for renewal in (queue.in_flight.remove(&first)).expect("a batch has one result") {
+            let own = offset..offset + renewal.leases.len();
+            offset = own.end;
+            queue.weight -= weight(&renewal.leases);
+            if renewal.deadline(env.requests).is_some() {
+                env.requests.defer(renewal.request, share_of(result, own));
             }
         }
-        queue.send_batch(env, batch.group, &name);
+        if queue.in_flight.is_empty() {
+            queue.flush(env, &name);
+        }
         if !queue.in_flight.is_empty() {
-            self.0.insert(name, queue);
+            self.queues.insert(name, queue);
+        }
+    }
+
+    pub(super) const fn poll_timeout(&self) -> Option<Mono> {
+        self.flush_at
+    }
+
+    pub(super) fn handle_timeout(&mut self, env: &mut Env<'_>) {
+        if self.flush_at.take_if(|at| *at <= env.cx.now).is_some() {
+            for (name, queue) in &mut self.queues {
+                queue.flush(env, name);
+            }
         }
     }
 }
 
 impl Queue {
-    /// Sends the first renewals, if any still wait.
-    fn send_batch(&mut self, env: &mut Env<'_>, group: GroupId, name: &Name) {
-        assert!(
-            self.in_flight.is_empty(),
-            "one batch is in flight at a time"
-        );
-        let mut leases = Vec::new();
-        while let Some(renewal) =
-            (self.waiting).pop_front_if(|next| leases.len() + next.leases.len() <= limits::RENEWALS)
-        {
-            if renewal.is_waiting(env.requests) {
+    /// Sends all waiting renewals, in as few entries as possible.
+    fn flush(&mut self, env: &mut Env<'_>, name: &Name) {
+        while let Some(first) = self.waiting.front().map(|first| first.request) {
+            let (mut renewals, mut leases, mut deadline) = (Vec::new(), Vec::new(), env.cx.now);
+            while let Some(renewal) = (self.waiting)
+                .pop_front_if(|next| leases.len() + next.leases.len() <= limits::RENEWALS)
+            {
+                deadline = deadline.max(renewal.deadline(env.requests).unwrap_or_default());
                 leases.extend(&renewal.leases);
-                self.in_flight.push(renewal);
+                renewals.push(renewal);
             }
+            assert!(!renewals.is_empty(), "a checked request fits into a batch");
+            self.in_flight.insert(first, renewals);
+            let work = write_work(name.clone(), NamespaceOp::Renew(leases));
+            let client = Client::Namespace(NamespaceTask::Renewals(first));
+            let batch = NewRequest::new(self.group, work, client, deadline);
+            #[cfg(feature = "mutants")]
+            let batch = mutants::admit_like_a_write(batch, name);
+            env.requests.start_later(env.cx, batch);
         }
-        if self.in_flight.is_empty() {
-            return;
-        }
-        // A lost frame must not hold up the whole namespace for long, but a slow log must still get through.
-        let deadline = env.cx.now + FIRST_TIMEOUT * (1 << self.timeouts.min(DOUBLINGS_MAX));
-        let work = write_work(name.clone(), NamespaceOp::Renew(leases));
-        let client = Client::Namespace(NamespaceTask::Renewals);
-        let batch = NewRequest::new(group, work, client, deadline);
-        #[cfg(feature = "mutants")]
-        let batch = mutants::admit_like_a_write(batch, name);
-        env.requests.start_later(env.cx, batch);
     }
 }
 
 impl Renewal {
-    /// False once it has timed out, or was dispatched alone.
-    fn is_waiting(&self, requests: &Requests) -> bool {
-        (requests.table().get(self.request)).is_some_and(|pending| pending.stage == Stage::Batched)
+    /// `None` once it has timed out.
+    fn deadline(&self, requests: &Requests) -> Option<Mono> {
+        let pending = requests.table().get(self.request)?;
+        (pending.stage == Stage::Batched).then_some(pending.deadline)
     }
+}
+
+/// What a renewal counts for against the limit. Even an empty one takes memory.
+fn weight(leases: &[LeaseId]) -> u64 {
+    leases.len().max(1) as u64
 }
 
 /// What the `result` of a batch means for the renewal of the leases at the positions `own`.
@@ -162,6 +177,4 @@ fn share_of(result: &Result<Response, Failure>, own: core::ops::Range<usize>) ->
     }
 }
 
-const WAITING_MAX: usize = 4_096;
-const FIRST_TIMEOUT: Duration = Duration::from_millis(500);
-const DOUBLINGS_MAX: u32 = 3;
+const WAIT_MAX: Duration = Duration::from_millis(100);

@@ -105,7 +105,8 @@ impl Upkeep {
         });
         for (&group, state) in &mut self.groups {
             let sample = sample(env, env.replicas.get(group).expect("it leads"));
-            if env.replicas.is_blocked(group) {
+            // The log may be idle only because this leader holds renewals back.
+            if env.replicas.is_blocked(group) || env.requests.write_pauses.holds_writes(group) {
                 continue;
             }
             state.clock.step(sample);

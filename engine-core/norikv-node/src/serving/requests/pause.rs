@@ -59,6 +59,10 @@ impl WritePauses {
         self.next_allowed = self.next_allowed.max(now + length * RUNNING_PER_PAUSED);
     }
 
+    pub(crate) fn holds_writes(&self, group: GroupId) -> bool {
+        (self.position_of(group)).is_ok_and(|position| !self.paused[position].is_locks_only)
+    }
+
     fn position_of(&self, group: GroupId) -> Result<usize, usize> {
         self.paused
             .binary_search_by_key(&group, |paused| paused.group)
