@@ -345,7 +345,7 @@ impl Node {
         if self.halted.is_some() {
             return None;
         }
-        [
+        let timeouts = [
             self.replicas.poll_timeout(),
             self.liveness.poll_timeout(&self.cx.config.raft),
             self.requests.poll_timeout(),
@@ -362,10 +362,9 @@ impl Node {
             self.bootstrap.poll_timeout(),
             self.map.poll_timeout(),
             self.scrub.poll_timeout(),
-        ]
-        .into_iter()
-        .flatten()
-        .min()
+        ];
+        // By value, the array would be copied twice, and this runs after every input.
+        timeouts.iter().flatten().min().copied()
     }
 
     fn handle_timeout(&mut self) {
