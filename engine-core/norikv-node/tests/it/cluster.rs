@@ -61,6 +61,8 @@ pub(crate) struct Cluster {
     pub(crate) hung: BTreeMap<NodeId, Vec<PersistTask>>,
     /// The nodes on which every lookup meets damage.
     pub(crate) rotten: BTreeSet<NodeId>,
+    /// This node cannot export a snapshot.
+    pub(crate) failing_exports: Option<NodeId>,
     /// The nodes on which every apply meets damage.
     pub(crate) stuck: BTreeSet<NodeId>,
     /// How many of the next installs find no space.
@@ -132,6 +134,7 @@ impl Cluster {
             unapplied: Vec::new(),
             hung: BTreeMap::new(),
             rotten: BTreeSet::new(),
+            failing_exports: None,
             stuck: BTreeSet::new(),
             installs_without_space: 0,
             lookup_ms: 1,
@@ -426,6 +429,12 @@ impl Cluster {
                     self.installs_without_space -= 1;
                     running.snapshot.run(&SnapshotTask::Abandon { session });
                     inputs.push((3, not_installed(session)));
+                }
+                Task::Snapshot(SnapshotTask::Export { session, .. })
+                    if self.failing_exports == Some(id) =>
+                {
+                    let result = Err(rot::damage());
+                    inputs.push((3, Input::Exported { session, result }));
                 }
                 Task::Snapshot(task) => {
                     inputs.extend(running.snapshot.run(&task).map(|input| (3, input)));

@@ -262,3 +262,26 @@ fn a_replica_on_an_old_copy_of_its_disk_is_made_a_learner_and_replaced() {
         assert_eq!(read.as_deref(), Some("new"));
     }
 }
+
+#[test]
+fn replica_in_doubt_sends_the_snapshot_that_its_corrupt_leader_cannot() {
+    let mut cluster = Cluster::with(3, 1, |config| {
+        (config.keep_log_bytes, config.keep_log_entries) = (0, 0);
+    });
+    cluster.until_ready();
+    let leader = cluster.leader(HELLO).unwrap();
+    let [behind, doubtful] = [0, 1].map(|nth| NodeId((leader.0 + nth) % 3 + 1));
+    cluster.kill(behind);
+    for _ in 0..20 {
+        cluster.put(leader, "hello", "before");
+    }
+    cluster.run_for(Duration::from_secs(1));
+    cluster.flush(leader);
+    cluster.flush(doubtful);
+    cluster.failing_exports = Some(leader);
+    start_in_doubt(&mut cluster, doubtful);
+    cluster.start(behind);
+    until_it_votes(&mut cluster, doubtful);
+    let read = cluster.get(behind, "hello", Consistency::Follower);
+    assert_eq!(read.as_deref(), Some("before"));
+}

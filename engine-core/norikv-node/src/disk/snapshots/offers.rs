@@ -123,7 +123,7 @@ impl Snapshots {
 
     /// Chooses the replica that is sending the fewest snapshots. The leader chooses itself only if
     /// no other replica can be the source, if the others have more to send, or if the previous
-    /// source failed.
+    /// source failed. If its own export has failed, any live replica is worth a try.
     fn choose_source(
         &self,
         cx: &Context,
@@ -143,20 +143,30 @@ impl Snapshots {
         }
         let status = replica.raft.status();
         let members = status.configuration.as_ref();
+        let candidates = status.peers.iter().filter(|peer| {
+            let has_data = members.is_some_and(|members| !members.is_witness(peer.id));
+            peer.id != to && has_data && !liveness.is_down(peer.id)
+        });
         let is_eligible = |peer: &&raft::PeerStatus| {
             let reached = peer.match_index >= status.log_start.index;
-            let has_data = members.is_some_and(|members| !members.is_witness(peer.id));
             let streams = peer.state == raft::PeerState::Replicate;
-            let is_sound =
-                !liveness.is_down(peer.id) && !liveness.yields_leadership(cx.now, peer.id);
-            peer.id != to && streams && reached && has_data && is_sound
+            streams && reached && !liveness.yields_leadership(cx.now, peer.id)
         };
         let load = |node: NodeId| {
             let offers = self.offers.values();
             offers.filter(|offer| offer.source == node).count()
         };
-        let others = status.peers.iter().filter(is_eligible).map(|peer| peer.id);
+        let others = candidates.clone().filter(is_eligible).map(|peer| peer.id);
         let best = others.min_by_key(|node| (load(*node), *node));
+        // A replica whose vote is in doubt acknowledges nothing, but its tables may be the only intact ones.
+        // It can rejoin only once the group commits, which may need this follower.
+        if best.is_none() && failed_source == Some(own) {
+            let peers = Vec::from_iter(candidates.map(|peer| peer.id));
+            let turn = (cx.now.as_nanos() / 1_000_000).checked_rem(peers.len() as u64);
+            return turn
+                .and_then(|turn| peers.get(usize::try_from(turn).ok()?).copied())
+                .unwrap_or(own);
+        }
         best.filter(|node| load(*node) <= load(own)).unwrap_or(own)
     }
 
