@@ -68,6 +68,7 @@ impl Simulation {
                     .cluster
                     .record_violation(Violation::NotConverged { after_ms, what });
             }
+            self.cluster.unblock_map_bootstrap();
             self.run_until(self.cluster.now() + POLL_INTERVAL);
         }
     }

@@ -104,6 +104,25 @@ impl Cluster {
         self.restart_after(host, for_ms);
     }
 
+    /// A node starts its replica of the map's group only after every initial node has responded. If one of them
+    /// has lost its disks after some others have started theirs, only new disks get the group a majority.
+    pub(crate) fn unblock_map_bootstrap(&mut self) {
+        let has_map = |host: &Host| !host.directory.map_founders.is_empty();
+        let is_waiting = |host: &Host| !host.retired && !has_map(host);
+        let initial = &self.hosts[..self.config.nodes as usize];
+        let is_lost = |host: &Host| {
+            host.retired
+                && has_map(host)
+                && !host.gone
+                && !self.damage.left_broken.contains(&host.id)
+        };
+        if let Some(lost) = initial.iter().position(is_lost)
+            && initial.iter().any(is_waiting)
+        {
+            self.replace(lost, 0);
+        }
+    }
+
     /// Stops a node and records that all its durable state is lost.
     fn lose_disks(&mut self, host: usize) {
         self.stop(host, true);
