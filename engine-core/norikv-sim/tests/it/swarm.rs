@@ -47,6 +47,9 @@ fn cluster_invariants_hold_for_a_few_seeds() {
         Mark::Prefetched,
         Mark::FullCompaction,
         Mark::Compared,
+        Mark::RangePaged,
+        Mark::WatcherCompacted,
+        Mark::NamespaceSwept,
     ] {
         assert!(totals.marks.of(mark) > 0, "{mark:?} never happened");
     }

@@ -212,6 +212,10 @@ impl Storage for FakePorts {
                 resume: from.clone(),
             });
         }
+        // Each new leader looks for namespaces. It works without them if the storage has none.
+        if matches!(query, Query::Namespace { .. }) {
+            return Err(PortError::new(PortErrorKind::Other, "no namespaces"));
+        }
         if !matches!(query, Query::Get { group, .. } if *group == GroupId::MAP) {
             self.query.trigger()?;
         }

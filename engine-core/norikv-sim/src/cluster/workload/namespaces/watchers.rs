@@ -100,10 +100,11 @@ impl Watchers {
     }
 
     pub(super) fn tick(&mut self, cluster: &mut Cluster, pace: Pace, draw: &mut Draw) {
-        let is_alive = |(host, generation): Process| {
+        let is_alive = |cluster: &Cluster, (host, generation): Process| {
             cluster.host(host).generation == generation && cluster.host(host).process.is_some()
         };
-        self.feeds.retain(|(process, _), _| is_alive(*process));
+        self.feeds
+            .retain(|(process, _), _| is_alive(cluster, *process));
         for stream in &mut self.streams {
             let key = stream
                 .connection
@@ -115,7 +116,8 @@ impl Watchers {
             }
             stream.disconnect();
             let (process, limits) = (draw.process(cluster), self.limits);
-            if pace != Pace::Quiet {
+            // A second feed of one process would get the results of the first one's reads.
+            if pace != Pace::Quiet && is_alive(cluster, process) {
                 let key = (process, stream.name.clone());
                 self.feeds
                     .entry(key)
