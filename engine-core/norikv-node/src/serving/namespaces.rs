@@ -144,7 +144,7 @@ impl Namespaces {
         match task {
             NamespaceTask::Poll(id) => self.polls.handle_lookup(env, id, request, result),
             NamespaceTask::Renewals(first) => {
-                self.renewals.handle_batch(env, (first, request), &result)
+                self.renewals.handle_batch(env, (first, request), &result);
             }
             NamespaceTask::Discovery(term)
             | NamespaceTask::Expiry(term)

@@ -100,7 +100,8 @@ impl Host {
         self.pages_read += 1;
         let mut rest = (self.history.iter()).filter(|event| event.position() >= changes.from);
         let events = rest.by_ref().take(2).cloned().collect();
-        let next = (rest.next()).map_or(Position::start_of(self.revision + 1), Event::position);
+        let end = Position::start_of(self.revision + 1);
+        let next = rest.next().map_or(end, Event::position);
         self.respond(read, Reply::Changes { events, next });
     }
 

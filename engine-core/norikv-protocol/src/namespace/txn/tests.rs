@@ -47,11 +47,12 @@ fn no_run_may_change_a_key_twice() {
 
 #[test]
 fn each_limit_allows_its_value_and_no_more() {
+    type Make<'a> = &'a dyn Fn(usize) -> Txn;
     let with_sizes = |key: usize, value: usize| {
         let put = Put::new(vec![1; key].into(), vec![1; value].into());
         Txn::from(Step::Put(put))
     };
-    let cases: [(&dyn Fn(usize) -> Txn, usize, Rejection); 4] = [
+    let cases: [(Make<'_>, usize, Rejection); 4] = [
         (
             &|count| steps(vec![get(); count]),
             limits::STEPS,
