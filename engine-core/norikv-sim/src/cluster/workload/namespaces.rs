@@ -313,7 +313,12 @@ impl NamespaceClients {
     }
 
     fn send_anywhere(&mut self, cluster: &mut Cluster, sender: Sender, request: Request) {
-        let process = self.draw.process(cluster);
+        let mut process = self.draw.process(cluster);
+        // The informers wait for this worker's listings, and each attempt at a lost node takes a timeout.
+        let is_lister = self.pace == Pace::Settling && matches!(sender, Sender::Worker(0));
+        while is_lister && (cluster.damage().left_broken).contains(&cluster.host(process.0).id) {
+            process = self.draw.process(cluster);
+        }
         self.send(cluster, sender, process, request);
     }
 
