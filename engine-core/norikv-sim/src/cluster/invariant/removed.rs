@@ -65,21 +65,23 @@ impl Invariants {
         self.committed_config(group).map(|(_, own)| own)
     }
 
-    /// The learners of groups that have fewer than `enough` voters, by the newest committed
-    /// configuration or by a newer one in any log: replicas already use that one.
-    pub(crate) fn demoted(&self, enough: usize) -> BTreeSet<NodeId> {
-        let committed_config = self.groups.values();
-        let committed_config =
-            committed_config.filter_map(|state| Some(state.committed_config.newest()?.1));
+    /// Each group's newest committed configuration, and any newer one in a log: replicas already use that one.
+    pub(crate) fn configurations_in_use(&self) -> impl Iterator<Item = (GroupId, &Configuration)> {
+        let committed = (self.groups.iter())
+            .filter_map(|(group, state)| Some((*group, state.committed_config.newest()?.1)));
         let present = self.replicas.iter().filter(|(_, own)| own.is_present());
         let newer = present.filter_map(|((_, group), own)| {
             let (at, _) = self.committed_config(*group)?;
             let current = own.configurations.current();
-            current.filter(|_| own.configurations.index() > at)
+            Some((*group, current.filter(|_| own.configurations.index() > at)?))
         });
-        let few = committed_config
-            .chain(newer)
-            .filter(|own| own.voters().len() < enough);
+        committed.chain(newer)
+    }
+
+    /// The learners of groups that have fewer than `enough` voters.
+    pub(crate) fn demoted(&self, enough: usize) -> BTreeSet<NodeId> {
+        let all = self.configurations_in_use().map(|(_, own)| own);
+        let few = all.filter(|own| own.voters().len() < enough);
         few.flat_map(|own| own.learners().iter().copied()).collect()
     }
 

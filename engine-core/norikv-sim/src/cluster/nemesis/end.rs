@@ -47,10 +47,8 @@ pub(crate) fn heal_rest(cluster: &mut Cluster) {
 
 /// Whether each group has a majority without the node, counting only replicas that can vote.
 fn can_spare(cluster: &Cluster, node: NodeId) -> bool {
-    let mut groups = cluster
-        .all_groups()
-        .filter_map(|id| Some((id, cluster.invariants().configuration(id)?)));
-    groups.all(|(group, own)| {
+    let mut configurations = cluster.invariants().configurations_in_use();
+    configurations.all(|(group, own)| {
         let votes = |voter: &&NodeId| {
             let holds = cluster.invariants().is_present(**voter, group);
             // A damaged disk may turn out to be unusable at the next start.
