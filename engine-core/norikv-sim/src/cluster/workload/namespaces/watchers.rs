@@ -101,7 +101,10 @@ impl Watchers {
 
     pub(super) fn tick(&mut self, cluster: &mut Cluster, pace: Pace, draw: &mut Draw) {
         let is_alive = |cluster: &Cluster, (host, generation): Process| {
-            cluster.host(host).generation == generation && cluster.host(host).process.is_some()
+            let host = cluster.host(host);
+            // After a recovery, the clients must settle on the survivors' history.
+            let is_lost = pace == Pace::Settling && cluster.damage().left_broken.contains(&host.id);
+            host.generation == generation && host.process.is_some() && !is_lost
         };
         self.feeds
             .retain(|(process, _), _| is_alive(cluster, *process));
