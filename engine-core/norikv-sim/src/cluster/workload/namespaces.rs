@@ -180,7 +180,7 @@ impl NamespaceClients {
         id: RequestId,
         result: CallResult,
     ) {
-        let sent = self
+        let mut sent = self
             .in_flight
             .remove(&id)
             .expect("a request has one result");
@@ -198,6 +198,10 @@ impl NamespaceClients {
                 "no response",
             )),
         };
+        // A later process may have served it, and that does not know what the earlier one has reported.
+        if cluster.host(sent.process.0).generation != sent.process.1 {
+            sent.floor.1 = 0;
+        }
         if !cluster.checkers().is_split {
             let checked = check(&mut cluster.invariants_mut().namespaces, &sent, &result);
             cluster.check(checked);
