@@ -85,7 +85,7 @@ impl Absences {
             bytes => bytes.max(cx.config.keep_log_bytes),
         };
         let retains = before != Some(Absence::GaveUp)
-            && replica.retention.flushed_bytes() <= bytes_max
+            && replica.retention.flushed_bytes_since_start() <= bytes_max
             && self.has_room(cx);
         self.by_group.insert(
             group,

@@ -22,6 +22,8 @@ pub(crate) struct Retention {
     /// The running total of bytes at the end of `released`.
     base: u64,
     flushed: LogIndex,
+    /// What was flushed when the replica started.
+    flushed_at_start: LogIndex,
 }
 
 impl Retention {
@@ -31,6 +33,7 @@ impl Retention {
             ends: VecDeque::new(),
             base: 0,
             flushed,
+            flushed_at_start: flushed,
         };
         // Damaged entries count as 0 bytes until they are appended again.
         let mut next = start.next();
@@ -93,9 +96,10 @@ impl Retention {
         self.bytes_after(self.flushed)
     }
 
-    /// Bytes of the flushed entries, which the log keeps only for followers.
-    pub(crate) fn flushed_bytes(&self) -> u64 {
-        self.end_of(self.flushed).saturating_sub(self.base)
+    /// Bytes of the entries that were flushed since the start, and are now kept only for followers. A restart
+    /// finds all entries of a segment again, so it cannot tell which of the older ones were already released.
+    pub(crate) fn flushed_bytes_since_start(&self) -> u64 {
+        (self.end_of(self.flushed)).saturating_sub(self.end_of(self.flushed_at_start))
     }
 
     /// Bytes of entries after `index`.

@@ -84,3 +84,29 @@ fn log_is_released_at_each_of_its_limits() {
         space(1 << 30, 0)
     ]));
 }
+
+#[test]
+fn restart_keeps_the_log_of_an_absent_member() {
+    let mut cluster = Cluster::with(3, 1, |config| {
+        config.keep_log_bytes = 0;
+        config.absence_log_bytes_max = 1_000;
+    });
+    cluster.until_ready();
+    let (present, absent) = (NodeId(1), NodeId(3));
+    cluster.kill(absent);
+    cluster.run_for(Duration::from_secs(2));
+    for _ in 0..40 {
+        cluster.put(present, "hello", "missed");
+    }
+    cluster.flush(present);
+    cluster.kill(present);
+    cluster.start(present);
+    // The recovered log is larger than the group, as it is if it includes released entries.
+    cluster.input(present, Input::GroupBytes(vec![(HELLO, 500)]));
+    cluster.run_for(Duration::from_secs(2));
+    cluster.put(present, "hello", "missed");
+    cluster.flush(present);
+    let status = cluster.status(present);
+    let replica = status.groups[HELLO.0 as usize].replica.as_ref().unwrap();
+    assert!(replica.released_index.0 < 10, "{replica:?}");
+}
