@@ -2,9 +2,13 @@
 //!
 //! A workload runs for four windows, each long enough for several flushes and a compaction. Costs rise
 //! and fall with those, so the check compares peaks: of the second window, and of the last. A cost
-//! that is never reclaimed grows in proportion to what was written in between. Half of that fails.
+//! that is never reclaimed grows in proportion to what was written in between. Half of that is suspect.
+//!
+//! A healthy store's costs also take one step up when its tree gains a level, in which tombstones then wait.
+//! So a suspect measurement is repeated with longer windows. Only a leak grows every time.
 
 use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 #[cfg(feature = "mutants")]
@@ -34,6 +38,13 @@ struct Written {
     bytes: u64,
 }
 
+enum Trend {
+    Level,
+    /// Says which cost grows, and by how much.
+    Grows(String),
+    Stalled,
+}
+
 impl Script<'_> {
     pub(super) fn check_steady_state(&mut self) {
         if self.config().storage.memtable_bytes > MEMTABLE_BYTES_MAX {
@@ -47,12 +58,36 @@ impl Script<'_> {
         let mut hosts = self.members();
         hosts.retain(|host| self.invariants().is_present(self.host(*host).id, group));
         let window_bytes = WINDOW_MEMTABLES * self.config().storage.memtable_bytes;
-        let (cursor, mut windows) = (self.newest_cursor(), Vec::new());
+        let cursor = self.newest_cursor();
+        for measurement in 1..=MEASUREMENTS_MAX {
+            match self.measure(task, hosts[0], window_bytes * measurement) {
+                Trend::Level => break,
+                Trend::Grows(_) if measurement < MEASUREMENTS_MAX => {}
+                Trend::Grows(why) => return self.mishandled(why),
+                Trend::Stalled => {
+                    return self.mishandled(format!("the workload {task:?} makes no progress"));
+                }
+            }
+        }
+        self.mark(Mark::CostChecked);
+        // No node has restarted since the cursor was taken, so only an eviction can have ended it.
+        let watch = Call::Watch(Watch::new(task.prefix(), cursor, 1));
+        if self
+            .call(hosts[0], watch)
+            .is_err_and(|failure| failure.kind == ErrorKind::Compacted)
+        {
+            self.mark(Mark::HistoryEvicted);
+        }
+    }
+
+    /// Runs four windows, and compares the peaks of the second and the last.
+    fn measure(&mut self, task: Task, host: usize, window_bytes: u64) -> Trend {
+        let mut windows = Vec::new();
         for _ in 0..4 {
-            let Some(peak) = self.run_window(task, hosts[0], window_bytes) else {
-                return self.mishandled(format!("the workload {task:?} makes no progress"));
+            let Some(peak) = self.run_window(task, host, window_bytes) else {
+                return Trend::Stalled;
             };
-            windows.push((peak, self.written(hosts[0])));
+            windows.push((peak, self.written(host)));
         }
         let ((early, before), (late, after)) = (windows[1], windows[3]);
         let (entries, bytes) = (after.entries - before.entries, after.bytes - before.bytes);
@@ -87,21 +122,13 @@ impl Script<'_> {
             ),
         ] {
             if late > early + allowed {
-                let node = self.host(hosts[0]).id;
-                self.mishandled(format!(
+                let node = self.host(host).id;
+                return Trend::Grows(format!(
                     "with constant live data ({task:?}), the {name} of {node} grow from {early} to {late}"
                 ));
             }
         }
-        self.mark(Mark::CostChecked);
-        // No node has restarted since the cursor was taken, so only an eviction can have ended it.
-        let watch = Call::Watch(Watch::new(task.prefix(), cursor, 1));
-        if self
-            .call(hosts[0], watch)
-            .is_err_and(|failure| failure.kind == ErrorKind::Compacted)
-        {
-            self.mark(Mark::HistoryEvicted);
-        }
+        Trend::Level
     }
 
     /// Runs tasks until `host` has written `bytes` more, and returns its peak costs.
@@ -169,6 +196,7 @@ const fn entries_visited() -> u64 {
 }
 
 const WINDOW_MEMTABLES: u64 = 6;
+const MEASUREMENTS_MAX: u64 = 3;
 const STALLS_MAX: u32 = 10;
 /// With larger memtables, the windows would take too long.
 const MEMTABLE_BYTES_MAX: u64 = 256 << 10;
