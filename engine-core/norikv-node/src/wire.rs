@@ -447,8 +447,8 @@ impl Work {
         }
     }
 
-    /// Whether it keeps the leases of a namespace alive, or ends them. It is tiny, and must not wait for a link.
-    pub(crate) fn is_lease_upkeep(&self) -> bool {
+    /// Whether it renews or expires leases, or sweeps. Few of these are in flight, and none may wait for a link.
+    pub(crate) fn is_namespace_upkeep(&self) -> bool {
         (self.command()).is_some_and(|command| Command::is_namespace_upkeep(command))
     }
 

@@ -88,7 +88,7 @@ impl KeyRange {
     #[must_use]
     pub fn contains(&self, key: &[u8]) -> bool {
         match self {
-            Self::Key(own) => own == key,
+            Self::Key(only) => only == key,
             Self::Between(start, end) => **start <= *key && *key < **end,
             Self::From(start) => **start <= *key,
         }

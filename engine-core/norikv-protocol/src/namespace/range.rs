@@ -67,7 +67,7 @@ pub struct RangePage {
     pub items: Vec<KeyValue>,
     /// The number of items in later pages.
     pub remaining: u64,
-    /// The number of keys in the range, whatever the limit and the filters. Like the fields below, it is
+    /// The number of keys in the range, regardless of the limit and the filters. Like the fields below, it is
     /// set only in the first page.
     pub count: u64,
     /// Whether the limit has cut items off.

@@ -52,7 +52,7 @@ pub enum Read {
     },
     /// A later `Page`; see [`Range::next_page`]. A compaction does not affect it before the sweep.
     NextPage {
-        /// What is left.
+        /// The keys that earlier pages have not covered.
         range: Range,
         /// As in `Range`.
         page_bytes: u32,
@@ -325,7 +325,10 @@ impl Write {
 
 impl Load {
     fn check(&self) -> Result<(), Rejection> {
-        let sizes = self.keys.iter().map(|it| it.key.len() + it.value.len());
+        let sizes = self
+            .keys
+            .iter()
+            .map(|item| item.key.len() + item.value.len());
         if self.keys.len() + self.leases.len() > limits::LOAD_ITEMS
             || sizes.sum::<usize>() > limits::REQUEST_BYTES
         {

@@ -116,7 +116,9 @@ impl Txn {
 
     /// The steps of all branches, at every level.
     pub fn steps(&self) -> impl Iterator<Item = &Step> {
-        let mut branches = [&self.failure, &self.success].map(|it| it.iter()).to_vec();
+        let mut branches = [&self.failure, &self.success]
+            .map(|branch| branch.iter())
+            .to_vec();
         core::iter::from_fn(move || {
             loop {
                 let Some(step) = branches.last_mut()?.next() else {
@@ -156,9 +158,14 @@ impl Txn {
             Step::Delete(delete) => delete.keys.is_single(),
             Step::Put(_) | Step::Txn(_) => true,
         };
-        let compared_values = self.all_comparisons().filter(|it| it.needs_value()).count();
+        let compared_values = self
+            .all_comparisons()
+            .filter(|comparison| comparison.needs_value())
+            .count();
         self.steps().all(is_point)
-            && self.all_comparisons().all(|it| it.keys.is_single())
+            && self
+                .all_comparisons()
+                .all(|comparison| comparison.keys.is_single())
             && self
                 .returned_keys_max()
                 .saturating_add(compared_values as u64)

@@ -104,9 +104,9 @@ impl LeaseClock {
         if self.offsets.len() > OFFSETS_MAX {
             // Forgetting a rise delays the leases that are older than it. So drop the smallest for its age.
             let harm = |nth: &usize| {
-                let (before, own) = (self.offsets[nth - 1], self.offsets[*nth]);
+                let (before, after) = (self.offsets[nth - 1], self.offsets[*nth]);
                 let next = self.offsets[nth + 1];
-                (own.value - before.value).saturating_mul(1 << 16) / (since - next.since + 1)
+                (after.value - before.value).saturating_mul(1 << 16) / (since - next.since + 1)
             };
             let least = (1..OFFSETS_MAX)
                 .min_by_key(harm)

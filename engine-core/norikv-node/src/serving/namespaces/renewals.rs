@@ -93,11 +93,11 @@ impl Renewals {
         let (name, mut queue) = entry.expect("a batch has a queue");
         let mut offset = 0;
         for renewal in (queue.in_flight.remove(&first)).expect("a batch has one result") {
-            let own = offset..offset + renewal.leases.len();
-            offset = own.end;
+            let share = offset..offset + renewal.leases.len();
+            offset = share.end;
             queue.weight -= weight(&renewal.leases);
             if renewal.deadline(env.requests).is_some() {
-                env.requests.defer(renewal.request, share_of(result, own));
+                env.requests.defer(renewal.request, share_of(result, share));
             }
         }
         if queue.in_flight.is_empty() {
@@ -159,12 +159,12 @@ fn weight(leases: &[LeaseId]) -> u64 {
 }
 
 /// What the `result` of a batch means for the renewal of the leases at the positions `own`.
-fn share_of(result: &Result<Response, Failure>, own: core::ops::Range<usize>) -> Action {
+fn share_of(result: &Result<Response, Failure>, share: core::ops::Range<usize>) -> Action {
     match result {
         Ok(Response::Answer(Answer::Namespace(response))) => {
             let result = match &response.result {
                 Ok(Reply::Renewed(ttls)) => {
-                    Ok(Reply::Renewed(ttls.get(own).unwrap_or(&[]).to_vec()))
+                    Ok(Reply::Renewed(ttls.get(share).unwrap_or(&[]).to_vec()))
                 }
                 other => other.clone(),
             };

@@ -101,7 +101,8 @@ impl Upkeep {
         self.groups.retain(|group, state| {
             state.namespaces.retain(|_, duties| !duties.is_idle());
             let has_work = state.discovery != Turn::Done || !state.namespaces.is_empty();
-            has_work && established_leader(env, *group).is_some_and(|it| it.term == state.term)
+            has_work
+                && established_leader(env, *group).is_some_and(|leader| leader.term == state.term)
         });
         for (&group, state) in &mut self.groups {
             let sample = sample(env, env.replicas.get(group).expect("it leads"));
@@ -131,7 +132,11 @@ impl Upkeep {
         result: Result<Response, Failure>,
     ) {
         let (group, retry_at) = (request.group, env.cx.now + RETRY_DELAY);
-        let Some(state) = self.groups.get_mut(&group).filter(|it| it.term == term) else {
+        let Some(state) = self
+            .groups
+            .get_mut(&group)
+            .filter(|state| state.term == term)
+        else {
             return;
         };
         let result = result.map(|response| match response {

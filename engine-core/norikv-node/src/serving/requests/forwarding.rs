@@ -110,7 +110,7 @@ impl Requests {
         if let Break(action) = self.admit(cx, id, to) {
             return action;
         }
-        if liveness.is_congested(to) && !self.table[id].work.is_lease_upkeep() {
+        if liveness.is_congested(to) && !self.table[id].work.is_namespace_upkeep() {
             return self.wait_for_link(cx, id);
         }
         self.send(cx, id, to);

@@ -53,7 +53,7 @@ impl Requests {
         }
         // The reply to a congested peer could be dropped, so do not start its request yet.
         if matches!(pending.client, Client::Peer { node, .. } if liveness.is_congested(node))
-            && !pending.work.is_lease_upkeep()
+            && !pending.work.is_namespace_upkeep()
         {
             #[cfg(feature = "mutants")]
             if mutants::drops_congested_answer() {

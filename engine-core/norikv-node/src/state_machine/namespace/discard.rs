@@ -40,8 +40,11 @@ pub(crate) fn casualties<V: StateView>(
     group: GroupId,
     holes: &[Hole],
 ) -> Result<Vec<Casualty>, PortError> {
-    let is_hit =
-        |range: &Range<Bytes>| holes.iter().any(|it| intersect(&it.range, range).is_some());
+    let is_hit = |range: &Range<Bytes>| {
+        holes
+            .iter()
+            .any(|hole| intersect(&hole.range, range).is_some())
+    };
     if !is_hit(&Layout::all_records(group)) || is_hit(&Layout::heads(group)) {
         return Ok(Vec::new());
     }

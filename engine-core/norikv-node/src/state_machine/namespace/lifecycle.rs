@@ -122,7 +122,7 @@ impl<V: StateView> Namespace<'_, V> {
     fn check_id(&self, id: LogIndex) -> Result<(), Rejection> {
         match self.head.id {
             LogIndex(0) => Err(Rejection::NotFound),
-            own if own == id => Ok(()),
+            current if current == id => Ok(()),
             _ => Err(Rejection::Outdated),
         }
     }

@@ -19,7 +19,10 @@ pub(in crate::state_machine) fn is_predictable(op: &NamespaceOp) -> bool {
             // Kubernetes gets the key if its comparison fails. Someone has just written it then.
             let is_conflict_get = |step: &Step| matches!(step, Step::Range(_));
             txn.is_point()
-                && !txn.comparisons.iter().any(|it| it.needs_value())
+                && !txn
+                    .comparisons
+                    .iter()
+                    .any(|comparison| comparison.needs_value())
                 && !txn.success.iter().any(reads_value)
                 && (txn.failure.iter()).all(|step| is_conflict_get(step) || !reads_value(step))
         }
@@ -43,7 +46,10 @@ pub(in crate::state_machine) fn visit_lookups(
     visit(&layout.head());
     match op {
         NamespaceOp::Write(Write::Txn(txn)) => {
-            for comparison in txn.all_comparisons().filter(|it| it.keys.is_single()) {
+            for comparison in txn
+                .all_comparisons()
+                .filter(|comparison| comparison.keys.is_single())
+            {
                 visit(&layout.key(comparison.keys.start()));
             }
             for step in txn.steps() {

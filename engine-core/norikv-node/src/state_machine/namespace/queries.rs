@@ -1,4 +1,4 @@
-//! Answers lookups, each from one view.
+//! Runs lookups, each from one view.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -21,7 +21,7 @@ use crate::state_machine::records::corrupt;
 use crate::state_machine::view::{Cursor as _, StateView};
 use crate::{PortError, response};
 
-/// Answers [`Query::Namespace`](crate::ports::Query::Namespace).
+/// Runs [`Query::Namespace`](crate::ports::Query::Namespace).
 ///
 /// # Errors
 /// Those of the view, and `Corrupt` if a record is missing or malformed.

@@ -103,7 +103,7 @@ impl<V: StateView> Namespace<'_, V> {
         Ok(page)
     }
 
-    /// Fills `page` with the first items in any other order. Its memory is bounded, whatever the range.
+    /// Fills `page` with the first items in any other order. Its memory does not grow with the range.
     fn sort(&self, range: &Range, mut page: RangePage) -> Result<RangePage, Abort> {
         let (mut candidates, mut bytes) = (Vec::new(), 0);
         for generation in self.keys_at(&range.keys, page.revision, Direction::Ascending) {

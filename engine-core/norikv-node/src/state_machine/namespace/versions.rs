@@ -56,7 +56,10 @@ impl<V: StateView> Namespace<'_, V> {
             self.store.budget.visit()?;
             Ok(generation)
         });
-        let refusal = self.visit_deleted(keys).err().map(|it| Err(it.into()));
+        let refusal = self
+            .visit_deleted(keys)
+            .err()
+            .map(|rejection| Err(rejection.into()));
         refusal
             .into_iter()
             .chain(counted)

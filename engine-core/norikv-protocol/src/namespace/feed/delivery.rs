@@ -104,7 +104,7 @@ impl<E: Clone> Feed<E> {
         let synced = self
             .watchers
             .iter()
-            .filter(|(_, it)| it.phase == Phase::Synced);
+            .filter(|(_, watcher)| watcher.phase == Phase::Synced);
         for id in Vec::from_iter(synced.map(|(id, _)| *id)) {
             let watcher = self.watcher(id);
             watcher.advance_to(before);

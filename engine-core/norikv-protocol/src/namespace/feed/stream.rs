@@ -93,6 +93,6 @@ pub(super) struct Stream {
     pub(super) is_queued: bool,
     /// A progress request waits for the next read of the current revision.
     pub(super) wants_revision: bool,
-    /// The lowest revision that answers its progress requests so far.
+    /// The lowest revision that satisfies its progress requests so far.
     pub(super) awaited_revision: Revision,
 }

@@ -73,21 +73,21 @@ impl<'a> Writes<'a> {
     fn of_branch(steps: &'a [Step]) -> Result<Self, Rejection> {
         let mut earlier = Self::default();
         for step in steps {
-            let mut own = Self::default();
+            let mut current = Self::default();
             match step {
                 Step::Range(_) => {}
-                Step::Put(put) => own.puts.push(&put.key),
-                Step::Delete(delete) => own.deletes.push(&delete.keys),
-                Step::Txn(nested) => own = nested.possible_writes()?,
+                Step::Put(put) => current.puts.push(&put.key),
+                Step::Delete(delete) => current.deletes.push(&delete.keys),
+                Step::Txn(nested) => current = nested.possible_writes()?,
             }
             // Deletions may overlap each other: the later one finds nothing.
-            if own.puts.iter().any(|key| earlier.puts.contains(key))
-                || own.deletes_a_put_of(&earlier)
-                || earlier.deletes_a_put_of(&own)
+            if current.puts.iter().any(|key| earlier.puts.contains(key))
+                || current.deletes_a_put_of(&earlier)
+                || earlier.deletes_a_put_of(&current)
             {
                 return Err(Rejection::DuplicateKey);
             }
-            earlier.append(own);
+            earlier.append(current);
         }
         Ok(earlier)
     }

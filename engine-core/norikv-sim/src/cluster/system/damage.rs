@@ -107,7 +107,7 @@ impl Cluster {
     /// A node starts its replica of the map's group only after every initial node has responded. If one of them
     /// has lost its disks after some others have started theirs, only new disks get the group a majority.
     pub(crate) fn unblock_map_bootstrap(&mut self) {
-        let has_map = |host: &Host| !host.directory.map_founders.is_empty();
+        let has_map = |host: &Host| host.directory.has_map();
         let is_waiting = |host: &Host| !host.retired && !has_map(host);
         let initial = &self.hosts[..self.config.nodes as usize];
         let is_lost = |host: &Host| {

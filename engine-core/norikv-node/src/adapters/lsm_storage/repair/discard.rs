@@ -96,7 +96,7 @@ impl Writer<'_> {
         }
         Ok(Content::Losses {
             dependents: Vec::new(),
-            namespaces: casualties.into_iter().map(|it| it.name).collect(),
+            namespaces: casualties.into_iter().map(|lost| lost.name).collect(),
         })
     }
 

@@ -17,7 +17,9 @@ use crate::wire::Request;
 impl Requests {
     /// Rejects a client's call if too many `calls` are in progress.
     pub(crate) fn check_load(cx: &Context, calls: usize, call: &Call) -> Result<(), Failure> {
-        if call.is_administrative() || matches!(call, Call::Namespace(it) if it.is_continuation()) {
+        if call.is_administrative()
+            || matches!(call, Call::Namespace(request) if request.is_continuation())
+        {
             return Ok(());
         }
         check_count(cx, calls, matches!(call, Call::Watch(_)))
