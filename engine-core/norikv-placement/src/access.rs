@@ -120,6 +120,9 @@ impl Access {
             Ok(own) if own.is_some_and(|own| own.hash == token.hash) => Ok(()),
             Ok(_) => Err(Refusal::TokenTaken(token.id)),
             Err(_) if self.tokens.len() >= TOKENS_MAX => Err(Refusal::TokenCount(TOKENS_MAX)),
+            Err(_) if self.tokens.iter().any(|other| token.rivals(other)) => {
+                Err(Refusal::TokenNameAmbiguous)
+            }
             Err(at) => {
                 self.tokens.insert(at, token.clone());
                 Ok(())
@@ -157,6 +160,14 @@ impl Access {
 }
 
 impl Token {
+    /// Whether a client certificate would select both tokens, although they allow different things.
+    fn rivals(&self, other: &Self) -> bool {
+        self.name == other.name
+            && self.namespace().is_some()
+            && other.namespace().is_some()
+            && (self.scope, self.namespace()) != (other.scope, other.namespace())
+    }
+
     /// Enforces the size limits of a token. They are needed because every change sends the whole
     /// cluster map to every node.
     fn check(&self) -> Result<(), Refusal> {

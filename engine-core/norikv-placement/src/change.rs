@@ -151,6 +151,9 @@ pub enum Refusal {
     /// A member would not enforce the token's scope.
     #[error("a member runs a release without the scope {}; upgrade all nodes first", .0.word())]
     ScopeTooNew(NarrowScope),
+    /// A client certificate with this name would have two meanings.
+    #[error("a token with this name has another namespace or scope; choose another name")]
+    TokenNameAmbiguous,
     /// The token belongs to an invitation that is not open.
     #[error("this token is for inviting {0}, which has no invitation; use `norikv cluster invite`")]
     NotInvited(NodeId),
@@ -271,7 +274,7 @@ impl ClusterMap {
 
     fn create_token(&mut self, token: &Token) -> Result<(), Refusal> {
         if let Some(scope) = token.narrow_scope()
-            && self.version < NarrowScope::CLUSTER_VERSION_MIN
+            && self.version < scope.cluster_version()
         {
             return Err(Refusal::ScopeTooNew(scope));
         }

@@ -6,6 +6,7 @@
 use alloc::boxed::Box;
 
 use norikv_placement::{Leaders, MapChange, Scope};
+use norikv_types::GroupId;
 
 use crate::{
     Admin, Count, Cut, Delete, DeleteRange, Dialect, Edit, EditPlan, Execute, Get, GetGroup,
@@ -59,9 +60,20 @@ pub enum Call {
     GetGroup(GetGroup),
     /// Reads or changes a namespace.
     Namespace(Box<namespace::Request>),
+    /// Lists the namespaces of a group. Answered by [`Namespaces`](namespace::Reply::Namespaces).
+    ListNamespaces(GroupId),
 }
 
 impl Call {
+    /// Whether it waits for changes until its timeout.
+    #[must_use]
+    pub const fn is_long_poll(&self) -> bool {
+        match self {
+            Self::Namespace(request) => matches!(request.action, namespace::Action::Poll(_)),
+            _ => matches!(self, Self::Watch(_)),
+        }
+    }
+
     /// Whether it inspects or changes the cluster instead of its keys. Load never rejects such a call.
     #[must_use]
     pub const fn is_administrative(&self) -> bool {
@@ -117,7 +129,8 @@ impl Call {
             | Self::Leaders
             | Self::SetLeaders(_)
             | Self::Turn(_)
-            | Self::Namespace(_) => None,
+            | Self::Namespace(_)
+            | Self::ListNamespaces(_) => None,
         }
     }
 
@@ -145,7 +158,8 @@ impl Call {
             | Self::Leaders
             | Self::SetLeaders(_)
             | Self::Turn(_)
-            | Self::Namespace(_) => None,
+            | Self::Namespace(_)
+            | Self::ListNamespaces(_) => None,
         }
     }
 
@@ -177,6 +191,7 @@ impl Call {
             | Self::ChangeMap(_)
             | Self::Leaders
             | Self::SetLeaders(_)
+            | Self::ListNamespaces(_)
             // A namespace has no native keys, so the prefixes of a lesser token could not restrict it.
             | Self::Namespace(_) => Scope::Admin,
         }
@@ -209,7 +224,8 @@ impl Call {
             | Self::ChangeMap(_)
             | Self::Leaders
             | Self::SetLeaders(_)
-            | Self::Namespace(_) => {}
+            | Self::Namespace(_)
+            | Self::ListNamespaces(_) => {}
         }
         let others = transaction.into_iter().flat_map(Transaction::keys);
         let others = others.chain(edit.into_iter().flat_map(EditPlan::keys));
@@ -247,7 +263,9 @@ impl Call {
                 cluster_version::LEADER_PREFERENCE,
             ),
             Self::Turn(_) => ("waiting for a turn", cluster_version::TURNS),
-            Self::Namespace(_) => ("a namespace", cluster_version::NAMESPACES),
+            Self::Namespace(_) | Self::ListNamespaces(_) => {
+                ("a namespace", cluster_version::NAMESPACES)
+            }
             Self::Edit(_) => EDITS,
             Self::DeleteRange(_) => ("deleting a prefix or a range", cluster_version::RANGES),
             Self::Count(_) => ("counting keys", cluster_version::RANGES),

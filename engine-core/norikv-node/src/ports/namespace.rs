@@ -17,7 +17,7 @@ pub struct NamespaceQuery {
     pub(crate) now: WallMs,
 }
 
-/// All but the first are the leader's, and give [`Findings`]. It is part of the peer protocol.
+/// All but the first and the last are the leader's, and give [`Findings`]. It is part of the peer protocol.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Lookup {
     Client(Name, Read),
@@ -30,6 +30,8 @@ pub(crate) enum Lookup {
         until: WallMs,
     },
     PlanSweep(Name),
+    /// Lists all namespaces for an operator.
+    List,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,14 +58,14 @@ impl Lookup {
     pub(crate) const fn name(&self) -> Option<&Name> {
         match self {
             Self::Client(name, _) | Self::Survey { name, .. } | Self::PlanSweep(name) => Some(name),
-            Self::Discover => None,
+            Self::Discover | Self::List => None,
         }
     }
 
     pub(crate) const fn client_read(&self) -> Option<&Read> {
         match self {
             Self::Client(_, read) => Some(read),
-            Self::Discover | Self::Survey { .. } | Self::PlanSweep(_) => None,
+            Self::Discover | Self::Survey { .. } | Self::PlanSweep(_) | Self::List => None,
         }
     }
 

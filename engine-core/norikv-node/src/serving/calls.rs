@@ -7,10 +7,10 @@ use norikv_types::GroupId;
 
 use crate::base::context::Context;
 use crate::command::{Command, Operation};
-use crate::wire::Work;
+use crate::wire::{NamespaceRead, Work};
 
-/// The group and the work of a write, a get, a count, a scan of shards, a cut or a turn. The call
-/// is normalized, and has passed the limits. `version` is the cluster's.
+/// The group and the work of a write, a get, a count, a scan of shards, a cut, a turn or a list of
+/// namespaces. The call is normalized, and has passed the limits. `version` is the cluster's.
 pub(crate) fn work_of(cx: &Context, version: u16, call: Call) -> (GroupId, Work) {
     match call {
         Call::Get(get) => {
@@ -38,6 +38,7 @@ pub(crate) fn work_of(cx: &Context, version: u16, call: Call) -> (GroupId, Work)
             };
             (cx.router.group_of(scan.shard), work)
         }
+        Call::ListNamespaces(group) => (group, Work::Namespace(Box::new(NamespaceRead::LIST))),
         Call::Count(count) => {
             let walk = Box::new(count.walk);
             let consistency = count.consistency;

@@ -108,6 +108,12 @@ pub(crate) fn check(
             }
         }
         Call::Watch(watch) => check_cursor(cx, &watch.cursor)?,
+        Call::ListNamespaces(group) => {
+            if group.0 >= cx.router.groups() {
+                let message = format!("this cluster has no {group}");
+                return Err(Failure::refused(ErrorKind::Invalid, message));
+            }
+        }
         _ => return Err(unsupported()),
     }
     check_idempotency_key(cx, idempotency.and_then(|given| given.key.as_ref()))

@@ -38,6 +38,14 @@ impl NamespaceRead {
         }
     }
 
+    /// An operator's request for the namespaces of a group.
+    pub(crate) const LIST: Self = Self {
+        lookup: Lookup::List,
+        consistency: Consistency::Linearizable,
+        at_least: 0,
+        role: ReadRole::Request,
+    };
+
     /// Whether `response` may only show that its replica is behind.
     pub(crate) fn doubts(&self, response: &Response) -> bool {
         let may_come_later = matches!(

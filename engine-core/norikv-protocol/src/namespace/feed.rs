@@ -246,6 +246,12 @@ impl<E: Clone> Feed<E> {
         self.outputs.pop_front()
     }
 
+    /// The number of watchers in all streams.
+    #[must_use]
+    pub fn watcher_count(&self) -> usize {
+        self.watchers.len()
+    }
+
     /// When a failed read can be repeated, if that is after `now`.
     #[must_use]
     pub fn poll_timeout(&self, now: Mono) -> Option<Mono> {

@@ -24,6 +24,13 @@ impl Name {
     }
 }
 
+impl Default for Name {
+    /// `default`, the namespace of clients that name none.
+    fn default() -> Self {
+        Self("default".into())
+    }
+}
+
 impl FromStr for Name {
     type Err = InvalidName;
 

@@ -2,6 +2,7 @@
 
 use alloc::vec::Vec;
 
+use norikv_placement::Scope;
 use norikv_types::LogIndex;
 use serde::{Deserialize, Serialize};
 
@@ -169,6 +170,36 @@ impl Request {
     #[must_use]
     pub const fn is_write(&self) -> bool {
         matches!(self.action, Action::Write(_) | Action::Renew(_))
+    }
+
+    /// The scope that a token of the namespace needs for it. Such a token is never an admin's.
+    #[must_use]
+    pub const fn scope(&self) -> Scope {
+        match &self.action {
+            Action::Read(_) | Action::SerializableRead(_) | Action::Poll(_) => Scope::Read,
+            Action::Renew(_)
+            | Action::Write(
+                Write::Txn(_) | Write::Grant { .. } | Write::Revoke(_) | Write::Compact(_),
+            ) => Scope::Write,
+            Action::Write(
+                Write::Create { .. }
+                | Write::Configure(_)
+                | Write::Drop { .. }
+                | Write::Load(_)
+                | Write::Open { .. },
+            ) => Scope::Admin,
+        }
+    }
+
+    /// See [`Read::response_bytes_max`].
+    #[must_use]
+    pub fn response_bytes_max(&self) -> u64 {
+        match &self.action {
+            Action::Read(read) | Action::SerializableRead(read) => read.response_bytes_max(),
+            Action::Poll(_) => limits::PAGE_BYTES.into(),
+            Action::Write(write) => write.response_bytes_max(),
+            Action::Renew(_) => 0,
+        }
     }
 
     /// Whether it only keeps something alive that was admitted earlier. Load does not reject it.

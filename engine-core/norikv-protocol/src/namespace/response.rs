@@ -4,10 +4,10 @@ use alloc::vec::Vec;
 use core::fmt;
 
 use bytes::Bytes;
-use norikv_types::LogIndex;
+use norikv_types::{LogIndex, Version};
 use serde::{Deserialize, Serialize};
 
-use super::{Event, KeyValue, LeaseId, Position, RangePage, Revision, Settings, limits};
+use super::{Event, KeyValue, LeaseId, Name, Position, RangePage, Revision, Settings, limits};
 
 /// The namespace's decision on a request. A request that did not reach a decision, for example for lack
 /// of a leader, gets a [`Failure`](crate::Failure) instead.
@@ -60,6 +60,8 @@ pub enum Reply {
     Leases(Vec<LeaseId>),
     /// The state of the namespace.
     Status(Status),
+    /// The namespaces of a group, by ascending name, each with its revision.
+    Namespaces(Vec<(Name, Revision, Status)>),
 }
 
 /// The result of a step. Each `revision` is the namespace's after that step.
@@ -107,6 +109,8 @@ pub struct Status {
     pub live_bytes: u64,
     /// The same, with the history.
     pub stored_bytes: u64,
+    /// The last log entry that the replica had applied. Only a read sets it.
+    pub applied: Version,
 }
 
 /// Why a namespace has rejected a request.
@@ -168,6 +172,7 @@ impl Response {
                 .map(|key| key.len() as u64 + limits::OVERHEAD_BYTES))
             .sum(),
             Ok(Reply::Leases(leases)) => size_of_val(&leases[..]) as u64,
+            Ok(Reply::Namespaces(namespaces)) => size_of_val(&namespaces[..]) as u64,
             Ok(Reply::Done | Reply::Granted { .. } | Reply::Renewed(_) | Reply::Status(_))
             | Err(_) => 0,
         }

@@ -40,11 +40,25 @@ pub(crate) fn query<V: StateView>(
         Lookup::Client(name, read) => {
             let mut namespace = load(name, no_changes)?;
             let result = match namespace.read(read) {
+                Ok(Reply::Status(mut status)) => {
+                    status.applied = record.applied;
+                    Ok(Reply::Status(status))
+                }
                 Ok(reply) => Ok(reply),
                 Err(Abort::Rejected(rejection)) => Err(rejection),
                 Err(Abort::Storage(error)) => return Err(error),
             };
             let response = Response::new(namespace.head.public_revision(), result);
+            return Ok(Answer::Namespace(Box::new(response)));
+        }
+        Lookup::List => {
+            let heads = all_heads(view, group)?.into_iter();
+            let existing = heads.filter(|(_, head)| head.state != State::Absent);
+            let listed = existing.map(|(name, mut head)| {
+                head.enter_era_of(record.applied.index);
+                (name, head.public_revision(), head.status())
+            });
+            let response = Response::new(0, Ok(Reply::Namespaces(listed.collect())));
             return Ok(Answer::Namespace(Box::new(response)));
         }
         Lookup::Discover => {

@@ -13,7 +13,7 @@ use core::ops::Bound::{Excluded, Unbounded};
 use norikv_types::Mono;
 
 use super::stream::Stream;
-use super::{CloseReason, Feed, Purpose, ReadId, StreamId};
+use super::{CloseReason, Feed, Purpose, ReadId, StreamId, WatcherId};
 use crate::Failure;
 use crate::namespace::{Action, Changes, Read, Rejection, Reply, Response};
 
@@ -99,13 +99,26 @@ impl<E: Clone> Feed<E> {
             return;
         };
         let reason = match result.map(|response| response.result) {
-            Ok(Ok(Reply::Changes { events, next })) => return self.deliver_own(id, events, next),
+            Ok(Ok(Reply::Changes { events, next })) => {
+                self.deliver_own(id, events, next);
+                return self.prefer_if_holding(stream, id);
+            }
             Ok(Err(Rejection::Compacted { oldest })) => return self.end_as_compacted(id, oldest),
             Ok(result) => CloseReason::Rejected(result.err().unwrap_or(Rejection::Invalid)),
             Err(failure) if state.reader.give_up(now) => CloseReason::Unavailable(failure),
             Err(_) => return,
         };
         self.end_stream(stream, &reason);
+    }
+
+    /// Lets a watcher finish its revision before other streams start theirs. Otherwise each of them would
+    /// hold a copy of a large revision at the same time.
+    fn prefer_if_holding(&mut self, stream: StreamId, id: WatcherId) {
+        let is_holding = (self.watchers.get(&id)).is_some_and(|watcher| watcher.held_bytes() > 0);
+        let queued = &mut self.catch_ups.queued;
+        if is_holding && queued.back() == Some(&stream) {
+            queued.rotate_right(1);
+        }
     }
 }
 

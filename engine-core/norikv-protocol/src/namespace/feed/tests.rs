@@ -260,3 +260,25 @@ fn watcher_that_has_seen_a_lost_import_is_told_to_list_again() {
         [&Notice::Compacted { watcher, oldest: 1 }]
     );
 }
+
+#[test]
+fn streams_that_catch_up_do_not_all_hold_a_large_revision_at_once() {
+    let mut host = Host::new();
+    host.write(9);
+    for stream in 0..5 {
+        let mut watch = Watch::new(KeyRange::ALL);
+        watch.start = Some(2);
+        host.feed.watch(stream, watch).unwrap();
+    }
+    let mut holders_max = 0;
+    while let Some((read, action)) = host.feed.poll_read(host.now) {
+        match action {
+            Action::SerializableRead(Read::Changes(changes)) => host.send_page(read, &changes),
+            Action::Read(_) => host.send_status(read),
+            _ => {}
+        }
+        let holders = (host.feed.watchers.values()).filter(|watcher| watcher.held_bytes() > 0);
+        holders_max = holders_max.max(holders.count());
+    }
+    assert_eq!((holders_max, host.pages_read), (1, 25));
+}

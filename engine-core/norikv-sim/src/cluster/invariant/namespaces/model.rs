@@ -388,12 +388,12 @@ impl Model {
     }
 }
 
-/// `response` without the two numbers that the model does not compute, if they are plausible.
+/// `response` without the numbers that the model does not compute, if they are plausible.
 fn without_sizes(response: &Response) -> Response {
     let mut response = response.clone();
     match &mut response.result {
         Ok(Reply::Status(status)) if status.stored_bytes >= status.live_bytes => {
-            status.stored_bytes = 0;
+            (status.stored_bytes, status.applied) = Default::default();
         }
         Ok(Reply::Lease {
             ttl, remaining_ms, ..
