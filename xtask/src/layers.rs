@@ -72,7 +72,7 @@ const ENGINE: [(&str, &[&str]); 17] = [
 const FOR_TESTS: [&str; 3] = ["nori-env", "norikv-test-support", "norikv-testkit"];
 
 /// What each native crate may depend on besides the engine.
-const NATIVE: [(&str, &[&str]); 21] = [
+const NATIVE: [(&str, &[&str]); 22] = [
     ("keyvalue-conformance", &[]),
     ("norikv-harness", &[]),
     ("norikv-api", &[]),
@@ -83,6 +83,10 @@ const NATIVE: [(&str, &[&str]); 21] = [
     (
         "norikv-transport-grpc",
         &["norikv-api", "norikv-frontend", "norikv-protobuf"],
+    ),
+    (
+        "norikv-transport-etcd",
+        &["norikv-frontend", "norikv-protobuf"],
     ),
     ("norikv-transport-redis", &["norikv-api", "norikv-frontend"]),
     ("nori-observe-prom", &[]),
@@ -103,6 +107,7 @@ const NATIVE: [(&str, &[&str]); 21] = [
             "norikv-client",
             "norikv-frontend",
             "norikv-runtime",
+            "norikv-transport-etcd",
             "norikv-transport-grpc",
             "norikv-transport-http",
             "norikv-transport-quic",
@@ -115,11 +120,12 @@ const NATIVE: [(&str, &[&str]); 21] = [
 
 /// The native crates that a client or a front end builds. Of the engine they may use only
 /// [`VOCABULARY`].
-const WITHOUT_ENGINE: [&str; 7] = [
+const WITHOUT_ENGINE: [&str; 8] = [
     "norikv-api",
     "norikv-client",
     "norikv-frontend",
     "norikv-protobuf",
+    "norikv-transport-etcd",
     "norikv-transport-grpc",
     "norikv-transport-http",
     "norikv-transport-redis",

@@ -71,12 +71,18 @@ impl TokenBody {
     /// The scope that replaces [`scope`](Self::scope) and the prefixes, if it has one.
     #[must_use]
     pub fn narrow_scope(&self) -> Option<NarrowScope> {
-        let prefixes: Result<Vec<_>, _> = self
-            .prefixes
-            .iter()
-            .map(|text| path::decode(text))
-            .collect();
-        NarrowScope::of(self.scope, &prefixes.ok()?)
+        NarrowScope::of(self.scope, &self.decoded_prefixes()?)
+    }
+
+    /// The only namespace that it reaches, if it is a namespace's token.
+    #[must_use]
+    pub fn namespace(&self) -> Option<String> {
+        NarrowScope::namespace_of(self.scope, &self.decoded_prefixes()?).map(str::to_owned)
+    }
+
+    fn decoded_prefixes(&self) -> Option<Vec<bytes::Bytes>> {
+        let decoded = self.prefixes.iter().map(|text| path::decode(text).ok());
+        decoded.collect()
     }
 }
 

@@ -45,6 +45,8 @@ pub enum LostBody {
         /// Excluded.
         to: (u16, String),
     },
+    /// This namespace, with all its keys.
+    Namespace(String),
 }
 
 /// `POST /admin/groups/{group}/salvage`: reads a page of the keys that are still readable.
@@ -106,6 +108,7 @@ impl From<&Lost> for LostBody {
                 from: position(from),
                 to: position(to),
             },
+            Lost::Namespace(name) => Self::Namespace(name.to_string()),
             // Any key may be lost.
             _ => Self::Range {
                 from: (0, String::new()),

@@ -26,6 +26,7 @@ pub mod idempotency;
 pub mod items;
 mod leaders;
 mod map;
+pub mod namespaces;
 pub mod path;
 mod range;
 pub mod removal;

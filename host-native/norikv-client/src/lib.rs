@@ -12,6 +12,7 @@ mod error;
 mod exchange;
 mod leaders;
 mod link;
+mod namespaces;
 mod routes;
 mod security;
 mod tokens;

@@ -49,13 +49,11 @@ impl Caller {
         known: &'a KnownAccess,
         now: WallMs,
     ) -> Result<Option<&'a Token>, Failure> {
-        let early = || {
-            let why = "this node has not received the access rules yet; its /readyz shows what it is waiting for";
-            Failure::refused(ErrorKind::NoLeader, why)
-        };
         match known {
-            KnownAccess::Unknown => Err(early()),
-            KnownAccess::Founding(access) => self.token_in(access, now).map_err(|_why| early()),
+            KnownAccess::Unknown => Err(rules_unknown()),
+            KnownAccess::Founding(access) => {
+                self.token_in(access, now).map_err(|_why| rules_unknown())
+            }
             KnownAccess::Map(access) => (self.token_in(access, now))
                 .map_err(|why| Failure::refused(ErrorKind::Unauthenticated, why)),
         }
@@ -95,6 +93,9 @@ impl Caller {
         let (id, name, scope) = (token.id, &token.name, call.scope());
         let forbidden = |why| Err(Failure::refused(ErrorKind::Forbidden, why));
         let narrow = token.narrow_scope();
+        if narrow == Some(NarrowScope::Namespace) {
+            return Err(only_for_namespace(token));
+        }
         if narrow.is_some() && matches!(call, Call::Map | Call::Leaders) {
             return Ok(());
         }
@@ -134,18 +135,21 @@ impl Caller {
         }
     }
 
-    /// Like [`identify`](Self::identify), but refuses the token of an invitation.
+    /// Like [`identify`](Self::identify), but rejects the token of an invitation or a namespace.
     pub(crate) fn admit<'a>(
         &self,
         known: &'a KnownAccess,
         now: WallMs,
     ) -> Result<Option<&'a Token>, Failure> {
         let token = self.identify(known, now)?;
-        if let Some(NarrowScope::Join(_)) = token.and_then(Token::narrow_scope) {
-            let why = "an invitation token allows only `norikv start --join`";
-            return Err(Failure::refused(ErrorKind::Forbidden, why));
+        match token.and_then(|token| Some((token, token.narrow_scope()?))) {
+            Some((_, NarrowScope::Join(_))) => {
+                let why = "an invitation token allows only `norikv start --join`";
+                Err(Failure::refused(ErrorKind::Forbidden, why))
+            }
+            Some((token, NarrowScope::Namespace)) => Err(only_for_namespace(token)),
+            _ => Ok(token),
         }
-        Ok(token)
     }
 
     /// The token whose id this client presents. Its secret is not checked.
@@ -164,6 +168,24 @@ impl Caller {
         let token = self.claimed(known);
         token.map_or(Tenant::ANONYMOUS, |token| Tenant::named(&token.name))
     }
+}
+
+pub(crate) fn rules_unknown() -> Failure {
+    let why =
+        "this node has not received the access rules yet; its /readyz shows what it is waiting for";
+    Failure::refused(ErrorKind::NoLeader, why)
+}
+
+pub(crate) fn rules_stale() -> Failure {
+    let message = "this node does not know the token, but its list of tokens may be stale: \
+                   it was removed, or is cut off from the cluster";
+    Failure::refused(ErrorKind::NoLeader, message)
+}
+
+fn only_for_namespace(token: &Token) -> Failure {
+    let Token { id, name, .. } = token;
+    let message = format!("the token {id} ({name}) reaches only its namespace, through etcd's API");
+    Failure::refused(ErrorKind::Forbidden, message)
 }
 
 /// Returns a key of `call` that the token does not allow. For a scan or a watch the prefix is

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use norikv_api::{KeyRange, prefix_text};
 use norikv_placement::{MapChange, Token};
+use norikv_protocol::namespace::{self, Action, Write};
 use norikv_protocol::{Admin, Call, Failure, KnownAccess};
 use norikv_types::{ErrorKind, NodeId};
 use tracing::field::display;
@@ -64,6 +65,7 @@ impl Change {
             {
                 describe_admin(admin)
             }
+            Call::Namespace(request) => describe_namespace(request)?,
             _ => return None,
         };
         Some(Box::new(Self::new(what, caller, access, visitor)))
@@ -179,12 +181,25 @@ fn describe_admin(admin: &Admin) -> String {
     }
 }
 
+fn describe_namespace(request: &namespace::Request) -> Option<String> {
+    let verb = match request.action {
+        Action::Write(Write::Create { .. }) => "create",
+        Action::Write(Write::Configure(_)) => "configure",
+        Action::Write(Write::Drop { .. }) => "drop",
+        _ => return None,
+    };
+    Some(format!("{verb} namespace {}", request.name))
+}
+
 fn moves(add: &[NodeId], remove: &[NodeId]) -> String {
     let [add, remove] = [add, remove].map(|nodes| Vec::from_iter(nodes.iter().map(|node| node.0)));
     format!("add {add:?}, remove {remove:?}")
 }
 
 fn rights(token: &Token) -> String {
+    if let Some(name) = token.namespace() {
+        return format!("{} namespace {name:?}", token.scope.word());
+    }
     let prefixes = Vec::from_iter(token.prefixes.iter().map(|it| prefix_text(it)));
     match token.narrow_scope() {
         Some(scope) => scope.word().to_owned(),

@@ -10,6 +10,7 @@
 //! HTTP/1.1, HTTP/2 and TLS share one port. The protocol is detected from the first bytes of a
 //! connection.
 
+mod authority;
 mod framing;
 mod host;
 mod http;
@@ -43,7 +44,7 @@ use tokio::sync::watch;
 
 use crate::budget::NodeBudget;
 use crate::responses::Responses;
-use crate::{Budget, DirectRoutes, Service};
+use crate::{Budget, DirectRoutes, NamespaceApi, Service};
 use http::HttpConnection;
 pub use limits::ConnectionLimits;
 use lingering::Unread;
@@ -54,7 +55,7 @@ pub(crate) use rate::Account;
 pub use rate::RateLimit;
 pub(crate) use refusal::LogThrottle;
 pub use tls::Certificate;
-pub(crate) use tls::Plaintext;
+pub(crate) use tls::{ClientCertificate, Plaintext};
 use unauthenticated::UnauthenticatedSlots;
 pub use unauthenticated::Visitor;
 pub use upload::Stalled;
@@ -76,6 +77,7 @@ pub async fn serve(
         tls: None,
         operators: Operators::default(),
         direct: None,
+        namespaces: None,
         second_runtime: None,
         open: Gauge::default(),
         refused: Counter::default(),
@@ -92,6 +94,7 @@ pub struct Connections {
     tls: Option<Certificate>,
     operators: Operators,
     direct: Option<DirectRoutes>,
+    namespaces: Option<Arc<dyn NamespaceApi>>,
     second_runtime: Option<Handle>,
     open: Gauge,
     refused: Counter,
@@ -125,6 +128,7 @@ impl Connections {
             tls: None,
             operators: Operators::default(),
             direct: None,
+            namespaces: None,
             second_runtime: None,
             responses: Arc::new(Responses::register(meter)?),
             open: meter.gauge("norikv_connections", "Open client connections.", &[])?,
@@ -148,6 +152,13 @@ impl Connections {
     pub fn with_direct(self, routes: DirectRoutes) -> Self {
         let direct = Some(routes);
         Self { direct, ..self }
+    }
+
+    /// Gives `api` the requests that it takes, before the router is asked.
+    #[must_use]
+    pub fn with_namespaces(self, api: Arc<dyn NamespaceApi>) -> Self {
+        let namespaces = Some(api);
+        Self { namespaces, ..self }
     }
 
     /// Serves a new connection on `runtime` if 128 are open already. For a listener that shares its thread
@@ -229,6 +240,7 @@ impl Connections {
             let connection = HttpConnection {
                 routes: TowerToHyperService::new(router.clone()),
                 direct: self.direct.clone(),
+                namespaces: self.namespaces.clone(),
                 limits: self.limits,
                 tls: self.tls.clone(),
                 stopped: stopped.clone(),

@@ -21,7 +21,8 @@ use norikv_types::{Applied, ErrorKind, GroupId, NodeId, WallMs};
 
 use crate::connections::Account;
 use crate::{
-    Budget, Caller, ClientProtocol, RateLimit, RequestKind, Service, Statistics, Visitor, audit,
+    Budget, Caller, ClientProtocol, RateLimit, RequestKind, Service, Statistics, Visitor, access,
+    audit,
 };
 
 /// The node's service, limited to what one client may do.
@@ -235,9 +236,7 @@ impl<S: Service> Guarded<S> {
         if !may_be_new {
             return rejection;
         }
-        let message = "this node does not know the token, but its list of tokens may be stale: \
-                       it was removed, or is cut off from the cluster";
-        Failure::refused(ErrorKind::NoLeader, message)
+        access::rules_stale()
     }
 
     /// Writes a refusal of this client to the audit log.
@@ -398,6 +397,10 @@ impl<S: Service> Service for Guarded<S> {
 
     fn certificate_ends_at(&self) -> Option<i64> {
         self.service.certificate_ends_at()
+    }
+
+    fn has_clients_ca(&self) -> bool {
+        self.service.has_clients_ca()
     }
 
     fn names(&self) -> &[String] {

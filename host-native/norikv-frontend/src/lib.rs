@@ -14,6 +14,7 @@ pub mod defaults;
 mod get_many;
 mod guarded;
 pub mod keys;
+mod namespaces;
 mod origin;
 mod port;
 pub mod reply;
@@ -33,6 +34,7 @@ pub use connections::{
 };
 pub use get_many::GetMany;
 pub use guarded::Guarded;
+pub use namespaces::{Arrival, Login, NamespaceApi, NamespaceClient};
 pub use port::{Api, DirectApi, DirectRoutes, ErrorFormat, Port, refuse_operators};
 pub use report::report;
 pub use responses::{ClientProtocol, RequestKind};

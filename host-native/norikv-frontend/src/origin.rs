@@ -24,6 +24,12 @@ pub(crate) fn refusal(
     headers: &HeaderMap,
     names: &[String],
 ) -> Option<Response<Body>> {
+    let refused = reply::refused(ErrorKind::Invalid, objection(method, headers, names)?);
+    Some(reply::with_status(refused, StatusCode::FORBIDDEN))
+}
+
+/// The reason for a [`refusal`].
+pub(crate) fn objection(method: &Method, headers: &HeaderMap, names: &[String]) -> Option<String> {
     let host = headers.get(HOST).and_then(|host| host.to_str().ok());
     let host = host.unwrap_or_default();
     let why = if !method.is_safe() && is_cross_origin(headers, host) {
@@ -36,8 +42,7 @@ pub(crate) fn refusal(
     } else {
         return None;
     };
-    let refused = reply::refused(ErrorKind::Invalid, why);
-    Some(reply::with_status(refused, StatusCode::FORBIDDEN))
+    Some(why)
 }
 
 /// Whether the request comes from a page of another origin. The browser's `Sec-Fetch-Site` takes

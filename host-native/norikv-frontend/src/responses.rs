@@ -14,6 +14,7 @@ pub enum ClientProtocol {
     Http,
     Grpc,
     Redis,
+    Etcd,
 }
 
 /// What a request does, as far as its route or command tells.
@@ -139,7 +140,7 @@ fn codes() -> impl Iterator<Item = &'static str> {
 }
 
 /// The labels, in the order of the enums' variants.
-const PROTOCOLS: [&str; 3] = ["http", "grpc", "redis"];
+const PROTOCOLS: [&str; 4] = ["http", "grpc", "redis", "etcd"];
 const KINDS: [&str; 3] = ["read", "write", "other"];
 const INTERNAL: usize = 0;
 const OK: usize = ERRORS.len();

@@ -131,6 +131,11 @@ pub trait Service: Send + Sync + 'static {
         None
     }
 
+    /// Whether the node verifies client certificates; false by default.
+    fn has_clients_ca(&self) -> bool {
+        false
+    }
+
     /// The leaders whose answers the node has lately awaited in vain; none by default.
     fn unanswering_leaders(&self) -> Vec<NodeId> {
         Vec::new()

@@ -19,6 +19,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use norikv_api::HostPort;
 use norikv_placement::Placement;
+use norikv_transport_etcd::EtcdVersion;
 use norikv_types::NodeId;
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -200,6 +201,9 @@ pub struct Tuning {
         deserialize_with = "units::some_size"
     )]
     pub client_memory_bytes: Option<u64>,
+    /// The version that etcd's API reports, for clients that demand a minimum. It changes no behaviour.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub etcd_version: Option<String>,
 }
 
 /// Half of this holds one connection's budget.
@@ -257,6 +261,7 @@ impl NodeFile {
         self.check_member()?;
         self.telemetry.as_ref().map_or(Ok(()), Telemetry::check)?;
         self.founding_access()?;
+        self.etcd_version()?;
         self.begin.as_ref().map_or(Ok(()), Begin::check)?;
         let mut seen = BTreeSet::from([self.node]);
         for peer in &self.peers {
@@ -286,6 +291,14 @@ impl NodeFile {
             );
         }
         Ok(())
+    }
+
+    pub(crate) fn etcd_version(&self) -> Result<EtcdVersion> {
+        let Some(text) = &self.tuning.etcd_version else {
+            return Ok(EtcdVersion::default());
+        };
+        text.parse()
+            .map_err(|error| anyhow!("etcd_version is {text:?}: {error}"))
     }
 }
 

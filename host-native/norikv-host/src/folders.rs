@@ -7,13 +7,14 @@
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};
+use std::io::Write;
 use std::net::SocketAddr;
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use anyhow::{Context, Result};
 use norikv_api::{CLUSTER_NAME, HostPort};
-use norikv_transport_quic::{Authority, Credentials};
+use norikv_transport_quic::{Authority, ClientAuthority, Credentials, TrustedClients};
 use norikv_types::NodeId;
 
 use crate::config::{
@@ -79,6 +80,8 @@ pub fn make(
         fs::remove_dir_all(&authority_folder)?;
     }
     authority.save(&authority_folder)?;
+    let clients = ClientAuthority::create(cluster).context("creating the clients' CA")?;
+    clients.save(&authority_folder.join(ClientAuthority::DIRECTORY))?;
     let numbered = || (1..).zip(sites);
     for (node, site) in numbered() {
         let peers = numbered().filter(|(peer, _)| *peer != node);
@@ -111,7 +114,12 @@ pub fn make(
         };
         let hosts = [site.hosts(), issuing.hosts.clone()].concat();
         let credentials = issue(&authority, node, &hosts)?;
-        write(&of_node(folder, node), &file, &credentials)?;
+        write(
+            &of_node(folder, node),
+            &file,
+            &credentials,
+            Some(clients.certificates()),
+        )?;
     }
     fs::write(folder.join(MADE), "").with_context(|| format!("writing to {}", folder.display()))
 }
@@ -137,16 +145,29 @@ pub fn make_local(folder: &Path, count: u64, groups: u32, begin: Option<Begin>) 
     make(folder, &sites, groups, None, begin, issuing)
 }
 
-/// Writes the folder of one node, the configuration file last.
+/// Writes the folder of one node, the configuration file last. `clients_ca` is in PEM.
 ///
 /// # Errors
 /// When something cannot be written.
-pub fn write(folder: &Path, file: &NodeFile, credentials: &Credentials) -> Result<()> {
+pub fn write(
+    folder: &Path,
+    file: &NodeFile,
+    credentials: &Credentials,
+    clients_ca: Option<&str>,
+) -> Result<()> {
     let tls = folder.join("tls");
     if tls.exists() {
         fs::remove_dir_all(&tls).with_context(|| format!("removing {}", tls.display()))?;
     }
     credentials.save(&tls)?;
+    if let Some(certificates) = clients_ca {
+        let path = tls.join(TrustedClients::FILE);
+        let written = File::create(&path).and_then(|mut file| {
+            file.write_all(certificates.as_bytes())?;
+            file.sync_all()
+        });
+        written.with_context(|| format!("writing {}", path.display()))?;
+    }
     let log = folder.join("log");
     fs::create_dir_all(&log).with_context(|| format!("creating {}", log.display()))?;
     file.save(&folder.join(FILE_NAME))

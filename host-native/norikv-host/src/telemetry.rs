@@ -290,6 +290,7 @@ fn describe(call: &Call) -> (&'static str, Option<&[u8]>) {
         Call::Get(_) | Call::GetGroup(_) => "get",
         Call::Scan(_) | Call::ScanShards(_) => "scan",
         Call::Watch(_) => "watch",
+        Call::Namespace(_) => "namespace",
         _ => "admin",
     };
     (name, call.keys().next().filter(|_| call.is_write()))

@@ -7,6 +7,7 @@ mod hints;
 mod ignored;
 mod keys;
 mod lock;
+mod namespace;
 mod parse;
 mod recover_token;
 mod script;
@@ -35,6 +36,7 @@ use keys::{DEL_HELP, GET_HELP, SCAN_HELP, TTL_HELP, TXN_HELP};
 pub(crate) use keys::{Del, Existing, Freshness, Get, Put, Range, Scan, Txn, Watch};
 use lock::LOCK_HELP;
 pub(crate) use lock::Lock;
+pub(crate) use namespace::{CreateNamespace, Namespace};
 pub(crate) use recover_token::RecoverToken;
 pub(crate) use script::Script;
 pub(crate) use sim::{Sim, SimWorld};
@@ -131,7 +133,7 @@ pub(crate) enum Command {
         #[arg(long, env = "NORIKV_CONFIG")]
         config: Option<PathBuf>,
     },
-    /// Create a certificate authority (CA) or a node certificate.
+    /// Create a certificate authority (CA), or a certificate for a node or a client.
     #[command(subcommand)]
     Cert(Cert),
     /// Set the value of a key.
@@ -227,6 +229,9 @@ Exit code 3: the listed lines were rejected; all others were imported.")]
     /// Create, list and revoke access tokens for clients.
     #[command(subcommand)]
     Token(Token),
+    /// Create, list and drop namespaces. Each serves etcd's API, like one etcd cluster.
+    #[command(subcommand)]
+    Namespace(Namespace),
     /// List the Raft groups, and move their replicas and leaders.
     #[command(subcommand)]
     Shard(Shard),
@@ -392,6 +397,24 @@ pub(crate) enum Cert {
         /// A host name or IP address that clients use to reach the node. May be repeated.
         #[arg(long = "address", visible_alias = "host", default_values_t = ["127.0.0.1".to_owned()])]
         addresses: Vec<String>,
+    },
+    /// Issue a certificate for a client of a namespace, such as kube-apiserver.
+    #[command(after_help = "Example:
+  norikv token create apiserver --namespace prod --scope write --out apiserver.token
+  norikv cert client cluster/authority apiserver-tls --name apiserver
+
+The certificate has the rights of the namespace's token with that name, until the token is revoked.")]
+    Client {
+        /// The cluster's CA directory. The clients' own CA is in its `clients` directory, and is
+        /// created if necessary.
+        #[arg(value_name = "CA_DIR")]
+        authority: PathBuf,
+        /// The output directory.
+        #[arg(value_name = "DIR")]
+        folder: PathBuf,
+        /// The name of a namespace's token.
+        #[arg(long)]
+        name: String,
     },
 }
 

@@ -16,6 +16,7 @@ mod inspect;
 mod kv;
 mod lock;
 mod members;
+mod namespace;
 mod scan;
 mod shard;
 mod signals;
@@ -121,6 +122,7 @@ pub(crate) async fn run(cli: Cli) -> Result<ExitCode> {
             let command = cluster::run(&client, args, &target, output);
             tokio::join!(command, members::remember(&client, &target.data_dir)).0
         }
+        Command::Namespace(args) => namespace::run(&client(&target)?, args, &target, output).await,
         Command::Token(args) => tokens::run(&target, args, output).await,
         Command::Shard(crate::cli::Shard::Locate { key, groups }) => {
             shard::locate(&key, groups, &target, output).await

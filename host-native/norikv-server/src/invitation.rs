@@ -40,6 +40,9 @@ pub(crate) struct Invitation {
     pub(crate) token: Option<String>,
     /// The certificates of the authorities to trust, PEM.
     pub(crate) authorities: String,
+    /// The CA of client certificates, PEM. Absent if the cluster has none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) clients_ca: Option<String>,
     /// The new node's certificate, PEM.
     pub(crate) certificate: String,
     /// Its key, PEM.
@@ -80,7 +83,7 @@ impl Invitation {
     pub(crate) fn settle(&self, file: &NodeFile, folder: &Path) -> Result<()> {
         let credentials = Credentials::from_pem(&self.authorities, &self.certificate, &self.key)?;
         credentials.check_node(NodeId(self.node))?;
-        norikv_host::folders::write(folder, file, &credentials)
+        norikv_host::folders::write(folder, file, &credentials, self.clients_ca.as_deref())
     }
 
     /// Adds the new node's credentials.

@@ -267,7 +267,7 @@ async fn parse<B: DeserializeOwned>(
 }
 
 /// Parses the JSON body and the timeout of the request.
-async fn body<B: DeserializeOwned>(request: Request) -> Result<(B, Duration), String> {
+pub(crate) async fn body<B: DeserializeOwned>(request: Request) -> Result<(B, Duration), String> {
     let (head, body) = request.into_parts();
     preconditions::refuse(&head.headers)?;
     let query = Query::parse(head.uri.query(), &["timeout_ms"])?;

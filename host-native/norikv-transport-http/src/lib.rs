@@ -11,6 +11,7 @@ mod get_many;
 mod health;
 mod keys;
 mod long_query;
+mod namespaces;
 mod openapi;
 mod preconditions;
 mod query;

@@ -14,8 +14,8 @@ use norikv_types::ErrorKind;
 use crate::transactions::{increment, transact};
 use crate::watch::watch;
 use crate::{
-    admin, batch, cut, get_many, health, keys, long_query, openapi, ranges, reply, status, tokens,
-    ttl, turn,
+    admin, batch, cut, get_many, health, keys, long_query, namespaces, openapi, ranges, reply,
+    status, tokens, ttl, turn,
 };
 
 /// The HTTP API, for a [`Port`](norikv_frontend::Port).
@@ -67,6 +67,10 @@ impl Api for Http {
             .route(
                 "/admin/compaction",
                 get(admin::compaction::<S>).post(admin::compaction::<S>),
+            )
+            .route(
+                "/admin/namespaces",
+                get(namespaces::list::<S>).post(namespaces::change::<S>),
             )
             .route("/admin/tokens", get(tokens::list::<S>))
             .route("/admin/health", get(health::get::<S>))

@@ -3,6 +3,7 @@
 //! **Invariant: a certificate names exactly one node**, as `node-<id>.norikv`. Any other names in
 //! the certificate are the node's addresses.
 
+mod clients;
 mod key;
 mod statement;
 pub(crate) mod x509;
@@ -21,6 +22,7 @@ use rcgen::{
 };
 use rustls_pki_types::{CertificateDer, ServerName};
 
+pub use self::clients::{ClientAuthority, TrustedClients};
 use self::key::Key;
 use crate::credentials::{certificates, name_of, no_pem};
 use crate::{Credentials, Error};
@@ -41,10 +43,14 @@ impl Authority {
     /// # Errors
     /// `Certificate` when the system provides no randomness.
     pub fn create(cluster: u64) -> Result<Self, Error> {
+        Self::named(format!("norikv cluster {cluster:016x}"))
+    }
+
+    fn named(name: String) -> Result<Self, Error> {
         let mut params = CertificateParams::new(Vec::new())?;
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-        params.distinguished_name = common_name(format!("norikv cluster {cluster:016x}"));
+        params.distinguished_name = common_name(name);
         valid_for(&mut params, 20);
         let key = KeyPair::generate()?;
         let certificate = params.self_signed(&key)?;

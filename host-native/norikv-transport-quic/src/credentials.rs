@@ -170,6 +170,11 @@ impl Credentials {
             .map_err(|detail| Error::ForeignCertificate { node, detail })
     }
 
+    /// The trusted CAs, and those between them and this node's certificate.
+    pub(crate) fn issuers(&self) -> impl Iterator<Item = &CertificateDer<'static>> {
+        self.authorities.iter().chain(self.chain.iter().skip(1))
+    }
+
     pub(crate) fn server(&self) -> Result<ServerConfig, Error> {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let mut config = ServerConfig::builder_with_provider(provider)

@@ -24,7 +24,7 @@ mod peers;
 mod queue;
 mod transport;
 
-pub use authority::Authority;
+pub use authority::{Authority, ClientAuthority, TrustedClients};
 pub use config::{Config, Limits};
 pub use credentials::{CredentialTexts, Credentials};
 pub use error::{Error, SendError};

@@ -175,7 +175,7 @@ fn serde_options(attributes: &[Attribute]) -> String {
 
 /// Defaults that the server fills in after it has read the file. The test
 /// `the_reference_has_the_real_defaults` in `norikv-server` compares those of `[tuning]` with the server's.
-const LATE_DEFAULTS: [(&str, &str); 18] = [
+const LATE_DEFAULTS: [(&str, &str); 19] = [
     ("redis_flush", "`false`"),
     ("redis_scripts", "`false`"),
     ("weight", "`100`"),
@@ -200,6 +200,7 @@ const LATE_DEFAULTS: [(&str, &str); 18] = [
     ("tuning.offload", "depends on the processors"),
     ("tuning.client_threads", "depends on the processors"),
     ("tuning.client_memory_bytes", "`1073741824` (1 GiB)"),
+    ("tuning.etcd_version", "`\"3.5.30\"`"),
 ];
 
 const HEAD: &str = "\

@@ -115,12 +115,13 @@ fn names_in_sources(shell: &Shell) -> Result<BTreeSet<String>> {
     Ok(names)
 }
 
-const NODE_CRATES: [&str; 9] = [
+const NODE_CRATES: [&str; 10] = [
     "engine-core/norikv-node",
     "host-native/norikv-frontend",
     "host-native/norikv-host",
     "host-native/norikv-runtime",
     "host-native/norikv-server",
+    "host-native/norikv-transport-etcd",
     "host-native/norikv-transport-grpc",
     "host-native/norikv-transport-http",
     "host-native/norikv-transport-quic",

@@ -11,6 +11,7 @@ pub(super) fn bytes_max(call: &Call) -> usize {
         Call::Get(_) | Call::GetGroup(_) => VALUE_BYTES_MAX,
         Call::Scan(_) => PAGE_BYTES_MAX,
         Call::ScanShards(_) => 2 * VALUE_BYTES_MAX,
+        Call::Namespace(request) => to_usize(request.response_bytes_max()),
         write if write.is_write_with_reads() => VALUE_BYTES_MAX,
         _ => 0,
     }
@@ -24,9 +25,17 @@ pub(super) fn charge(answer: &mut Answer, budget: &Budget) {
     }
 }
 
-/// The bytes that [`charge`] would count.
+/// The memory that `answer` needs. A namespace's response is encoded at once, so [`charge`] leaves it to the
+/// body to count that.
 pub(super) fn size(answer: &mut Answer) -> usize {
-    measure(answer).map_or(0, |(bytes, _)| bytes)
+    match answer {
+        Answer::Namespace(response) => to_usize(response.bytes()),
+        answer => measure(answer).map_or(0, |(bytes, _)| bytes),
+    }
+}
+
+fn to_usize(bytes: u64) -> usize {
+    usize::try_from(bytes).unwrap_or(usize::MAX)
 }
 
 /// The size of `answer` and its first value; `None` if it has no value.

@@ -19,6 +19,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::either::Either;
 
+use super::authority::AuthorityRepair;
 use super::framing::Framing;
 use super::lingering::Unread;
 use super::overflow::Excess;
@@ -27,12 +28,13 @@ use super::upload::Upload;
 use super::{ConnectionLimits, Visitor, host, settings};
 use crate::budget::ChargedBody;
 use crate::watch::Stopping;
-use crate::{ClientProtocol, DirectRoutes, RequestKind};
+use crate::{Arrival, ClientProtocol, DirectRoutes, NamespaceApi, RequestKind};
 
 /// A connection that was accepted.
 pub(super) struct HttpConnection {
     pub(super) routes: TowerToHyperService<Router>,
     pub(super) direct: Option<DirectRoutes>,
+    pub(super) namespaces: Option<Arc<dyn NamespaceApi>>,
     pub(super) limits: ConnectionLimits,
     pub(super) tls: Option<Certificate>,
     pub(super) stopped: watch::Receiver<bool>,
@@ -85,7 +87,8 @@ impl HttpConnection {
         });
         let mut server = settings::server(self.limits);
         server.http1().keep_alive(self.excess.is_none());
-        let mut connection = pin!(server.serve_connection(TokioIo::new(stream), service));
+        let mut connection =
+            pin!(server.serve_connection(TokioIo::new(AuthorityRepair::new(stream)), service));
         let mut idle_timer = pin!(sleep(self.limits.first_request));
         let mut closing = pin!(self.closing());
         let (mut requests_seen, mut is_closing) = (0, false);
@@ -96,6 +99,9 @@ impl HttpConnection {
                 () = &mut idle_timer => {
                     idle_timer.as_mut().reset(Instant::now() + self.limits.idle);
                     let now = requests.load(Ordering::Relaxed);
+                    if self.visitor.is_persistent() {
+                        continue;
+                    }
                     if now == requests_seen && !self.visitor.budget().has_open_streams() {
                         connection.as_mut().graceful_shutdown();
                     }
@@ -111,6 +117,11 @@ impl HttpConnection {
                 return;
             }
         }
+    }
+
+    fn namespace_api_for(&self, request: &Request<Body>) -> Option<Arc<dyn NamespaceApi>> {
+        let api = self.namespaces.as_ref()?;
+        api.takes(request.uri().path()).then(|| Arc::clone(api))
     }
 
     fn answer(
@@ -144,6 +155,15 @@ impl HttpConnection {
             (Some(refusal), _) => Either::Left(std::future::ready(refusal).boxed().map(Ok)),
             (None, Some(direct)) if direct.takes(&request) => {
                 Either::Left(direct.serve(request, visitor, plaintext).map(Ok))
+            }
+            (None, _) if let Some(api) = self.namespace_api_for(&request) => {
+                let arrival = Arrival {
+                    visitor,
+                    plaintext,
+                    stopping: self.stopped.clone(),
+                    upload: upload.as_ref().map(|(charge, _)| Arc::clone(charge)),
+                };
+                Either::Left(api.serve(request, arrival).map(Ok))
             }
             (None, _) => {
                 let extensions = request.extensions_mut();

@@ -6,6 +6,7 @@
 use std::io;
 use std::sync::Arc;
 
+use norikv_types::WallMs;
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
@@ -22,6 +23,15 @@ pub type Certificate = watch::Receiver<Arc<ServerConfig>>;
 /// Marks a request that came without TLS although the node offers TLS.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Plaintext;
+
+/// A certificate that the handshake has verified against the clients' CA.
+#[derive(Debug, Default)]
+pub(crate) struct ClientCertificate {
+    /// Its common name; empty, like no token's, unless it has exactly one.
+    pub(crate) name: String,
+    /// A connection can outlive it.
+    pub(crate) expires: WallMs,
+}
 
 /// A client's connection, with TLS or without.
 pub(super) type Stream = Either<Lingering, Box<TlsStream<Lingering>>>;
@@ -45,7 +55,28 @@ pub(super) async fn open(
     visitor.enter().await;
     let config = Arc::clone(&certificate.borrow());
     let stream = TlsAcceptor::from(config).accept(stream).await?;
+    let presented = stream.get_ref().1.peer_certificates();
+    if let Some(certificate) = presented.and_then(<[_]>::first) {
+        (visitor.certificate).get_or_init(|| ClientCertificate::read(certificate));
+        // gRPC clients connect to every endpoint long before they send it a request.
+        visitor.welcome_to_stay();
+    }
     Ok(Either::Right(Box::new(stream)))
+}
+
+impl ClientCertificate {
+    fn read(der: &[u8]) -> Self {
+        let Ok((_, certificate)) = x509_parser::parse_x509_certificate(der) else {
+            return Self::default();
+        };
+        let mut names = certificate.subject().iter_common_name();
+        let only = names.next().filter(|_| names.next().is_none());
+        let seconds = u64::try_from(certificate.validity().not_after.timestamp()).unwrap_or(0);
+        Self {
+            name: (only.and_then(|name| name.as_str().ok()).unwrap_or_default()).to_owned(),
+            expires: WallMs(seconds.saturating_mul(1_000)),
+        }
+    }
 }
 
 /// The content type of a TLS handshake record (RFC 8446 §5.1).

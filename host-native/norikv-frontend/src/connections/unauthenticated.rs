@@ -8,12 +8,14 @@
 use std::collections::HashMap;
 use std::net::{IpAddr, Ipv6Addr};
 use std::panic::RefUnwindSafe;
-use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use super::tls::ClientCertificate;
 use crate::Budget;
 use crate::responses::Responses;
 
@@ -30,6 +32,10 @@ pub struct Visitor {
     slot: Mutex<Option<OwnedSemaphorePermit>>,
     budget: Budget,
     pub(crate) responses: Arc<Responses>,
+    /// Set during the handshake, if the client presents one.
+    pub(crate) certificate: OnceLock<ClientCertificate>,
+    /// Whether the connection stays open while it is idle.
+    is_persistent: AtomicBool,
 }
 
 impl UnauthenticatedSlots {
@@ -46,6 +52,8 @@ impl UnauthenticatedSlots {
             slot: Mutex::default(),
             budget,
             responses,
+            certificate: OnceLock::new(),
+            is_persistent: AtomicBool::new(false),
         })
     }
 
@@ -85,6 +93,18 @@ impl Visitor {
     /// Releases the slot because the client has made an authorised request.
     pub fn welcome(&self) {
         drop(self.slot.lock().take());
+    }
+
+    /// Like [`welcome`](Self::welcome), and exempts the connection from the idle timeout. A Kubernetes API
+    /// server keeps 61 connections to each endpoint, and would reopen each that is closed.
+    pub(crate) fn welcome_to_stay(&self) {
+        if !self.is_persistent.swap(true, Ordering::Relaxed) {
+            self.welcome();
+        }
+    }
+
+    pub(super) fn is_persistent(&self) -> bool {
+        self.is_persistent.load(Ordering::Relaxed)
     }
 
     /// Throttles failed authentication. Waits for a slot and keeps it occupied for a second. Call

@@ -52,13 +52,14 @@ pub const KEYS: &[&str] = &[
     "tuning.offload",
     "tuning.client_threads",
     "tuning.client_memory_bytes",
+    "tuning.etcd_version",
     "telemetry.otlp",
     "telemetry.sample",
     "telemetry.interval_ms",
 ];
 
 /// The keys whose strings may look like numbers.
-const FREE_TEXT: [&str; 2] = ["cluster", "zone"];
+const FREE_TEXT: [&str; 3] = ["cluster", "zone", "tuning.etcd_version"];
 
 /// The values that the environment has for [`KEYS`].
 #[derive(Debug)]

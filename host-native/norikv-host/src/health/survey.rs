@@ -24,7 +24,7 @@ pub struct Survey {
     /// The view of each node that answered.
     pub views: Vec<ClusterBody>,
     /// Every answer, also those of nodes that are no members.
-    pub(super) reports: Vec<ReportBody>,
+    pub reports: Vec<ReportBody>,
     /// The clock of each node, compared with this machine's.
     pub(crate) clocks: Vec<Clock>,
     /// The groups whose time is ahead of the clocks, and by how many seconds.

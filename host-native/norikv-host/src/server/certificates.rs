@@ -5,24 +5,37 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
 use norikv_frontend::Certificate;
 use norikv_runtime::RuntimeHandle;
-use norikv_transport_quic::Credentials;
+use norikv_transport_quic::{Credentials, TrustedClients};
 use tokio::sync::watch;
 use x509_parser::pem::Pem;
 
+struct ClientTls {
+    config: rustls::ServerConfig,
+    has_clients_ca: bool,
+}
+
 /// Returns the certificates for clients: the node's own, and [`CERTIFICATE_FILE`] if it exists. Also
-/// starts a task that reloads the client and peer certificates when their files change.
+/// starts a task that reloads the client and peer certificates when their files change. That task keeps
+/// `has_clients_ca` up to date.
 ///
 /// # Errors
 /// When a file cannot be read or its certificate is unusable.
-pub(super) fn keep_current(folder: PathBuf, node: RuntimeHandle) -> Result<Certificate> {
+pub(super) fn keep_current(
+    folder: PathBuf,
+    node: RuntimeHandle,
+    has_clients_ca: Arc<AtomicBool>,
+) -> Result<Certificate> {
     let mut in_use = read_files(&folder);
     let own = Credentials::load_from(&folder)?;
-    let (sender, certificate) = watch::channel(Arc::new(for_clients(&folder, &own)?));
+    let first = for_clients(&folder, &own)?;
+    has_clients_ca.store(first.has_clients_ca, Ordering::Relaxed);
+    let (sender, certificate) = watch::channel(Arc::new(first.config));
     // The files may have changed while the node recovered its store.
     node.renew(&own)?;
     if let Err(why) = own.verify() {
@@ -42,9 +55,10 @@ pub(super) fn keep_current(folder: PathBuf, node: RuntimeHandle) -> Result<Certi
             }
             // Refused files are tried again: a certificate's time may not have begun yet.
             match renew(&folder, &node) {
-                Ok(certificate) => {
+                Ok(renewed) => {
                     in_use = files;
-                    sender.send_replace(Arc::new(certificate));
+                    has_clients_ca.store(renewed.has_clients_ca, Ordering::Relaxed);
+                    sender.send_replace(Arc::new(renewed.config));
                     tracing::info!(folder = %folder.display(), "certificates renewed");
                 }
                 Err(why) => {
@@ -60,7 +74,7 @@ pub(super) fn keep_current(folder: PathBuf, node: RuntimeHandle) -> Result<Certi
 }
 
 /// Gives `node` the certificate for its peers, and returns those for its clients.
-fn renew(folder: &Path, node: &RuntimeHandle) -> Result<rustls::ServerConfig> {
+fn renew(folder: &Path, node: &RuntimeHandle) -> Result<ClientTls> {
     let own = Credentials::load_from(folder)?;
     own.verify()
         .with_context(|| format!("in {}", folder.display()))?;
@@ -69,16 +83,21 @@ fn renew(folder: &Path, node: &RuntimeHandle) -> Result<rustls::ServerConfig> {
     Ok(for_clients)
 }
 
-fn for_clients(folder: &Path, own: &Credentials) -> Result<rustls::ServerConfig> {
+fn for_clients(folder: &Path, own: &Credentials) -> Result<ClientTls> {
     let certificate = folder.join(CERTIFICATE_FILE);
+    let trusted = TrustedClients::load_from(folder, own)?;
     let config = if certificate.exists() {
         let authority = folder.join(Credentials::AUTHORITY_FILE);
         Credentials::load(&authority, &certificate, &folder.join(KEY_FILE))
-            .and_then(|shown| own.for_clients_showing(&shown))
+            .and_then(|shown| own.for_clients_trusting(&shown, trusted.as_ref()))
     } else {
-        own.for_clients()
+        own.for_clients_trusting(own, trusted.as_ref())
     };
-    config.with_context(|| format!("the client-facing certificate in {}", folder.display()))
+    Ok(ClientTls {
+        config: config
+            .with_context(|| format!("the client-facing certificate in {}", folder.display()))?,
+        has_clients_ca: trusted.is_some(),
+    })
 }
 
 /// Reads the certificate and key files. Contents are compared because modification times could miss
@@ -90,6 +109,7 @@ fn read_files(folder: &Path) -> Vec<Option<Vec<u8>>> {
         Credentials::KEY_FILE,
         CERTIFICATE_FILE,
         KEY_FILE,
+        TrustedClients::FILE,
     ];
     let read = |file| std::fs::read(folder.join(file)).ok();
     files.into_iter().map(read).collect()

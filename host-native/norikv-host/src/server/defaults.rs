@@ -44,5 +44,7 @@ pub fn tuning_in_force(file: &NodeFile) -> Result<Tuning> {
             .client_threads
             .or_else(|| (threads > 0).then_some(threads)),
         client_memory_bytes: Some(limits.node_bytes as u64),
+        // As with `offload`.
+        etcd_version: given.etcd_version.clone(),
     })
 }

@@ -43,6 +43,8 @@ pub(super) struct Node {
     pub(super) traffic: Traffic,
     /// When the first of the certificates in use ends, in seconds since 1970; 0 if that is unknown.
     pub(super) certificate_ends_at: AtomicI64,
+    /// Whether the certificates in use include the clients' CA.
+    pub(super) has_clients_ca: Arc<AtomicBool>,
 }
 
 impl Node {
@@ -71,6 +73,7 @@ impl Node {
             key_count: watch::Sender::default(),
             traffic: Traffic::new(runtime.handle().clone(), file.groups)?,
             certificate_ends_at: AtomicI64::new(0),
+            has_clients_ca: Arc::default(),
         })
     }
 
@@ -181,7 +184,8 @@ impl Service for Node {
         on_blocked: impl FnMut() + Send,
     ) -> Result<Answer, Failure> {
         // A watch waits by design, and a change of members may take long.
-        let is_prompt = !matches!(call, Call::Watch(_) | Call::Admin(_) | Call::ChangeMap(_));
+        let is_prompt =
+            !call.is_long_poll() && !matches!(call, Call::Admin(_) | Call::ChangeMap(_));
         let start = Instant::now();
         let traced = self
             .telemetry
@@ -296,6 +300,10 @@ impl Service for Node {
 
     fn certificate_ends_at(&self) -> Option<i64> {
         Some(self.certificate_ends_at.load(Ordering::Relaxed)).filter(|end| *end != 0)
+    }
+
+    fn has_clients_ca(&self) -> bool {
+        self.has_clients_ca.load(Ordering::Relaxed)
     }
 
     fn unanswering_leaders(&self) -> Vec<NodeId> {

@@ -14,6 +14,7 @@ use norikv_node::config::NodeConfig;
 use norikv_placement::NodeEntry;
 use norikv_runtime::transport::Quic;
 use norikv_runtime::{Ports, Runtime, Settings};
+use norikv_transport_etcd::{Etcd, Identity};
 use norikv_transport_grpc::Grpc;
 use norikv_transport_http::Http;
 use norikv_transport_quic::Credentials;
@@ -145,7 +146,11 @@ impl Start {
         let handle = runtime.handle().clone();
         let connections =
             Connections::new(limits, handle.metrics()).context("counting connections")?;
-        let certificate = certificates::keep_current(folder.join("tls"), handle.clone())?;
+        let service = Node::new(&file, folder, &runtime, resources, telemetry.clone())?;
+        let service = Arc::new(service);
+        let has_clients_ca = Arc::clone(&service.has_clients_ca);
+        let certificate =
+            certificates::keep_current(folder.join("tls"), handle.clone(), has_clients_ca)?;
         let connections = connections.with_tls(certificate.clone());
         let connections_max = limits.connections_max();
         let mut tasks = JoinSet::new();
@@ -157,8 +162,6 @@ impl Start {
             let mut stopping = stop.subscribe();
             async move { drop(stopping.wait_for(|stop| *stop).await) }
         };
-        let service = Node::new(&file, folder, &runtime, resources, telemetry.clone())?;
-        let service = Arc::new(service);
         let connections = connections.with_reserve(Arc::clone(&service));
         let measurements = Measurements::start(&runtime, &service, folder, certificate);
         let threads = ClientThreads::start(file.tuning.client_threads, &handle)
@@ -177,6 +180,10 @@ impl Start {
         let port = Port::new(Arc::clone(&service));
         let port = port.with(&Http).with(&Grpc).with(&Ui).with(&TokenRecovery);
         let mut routes = port.router();
+        let identity = Identity::new(file.cluster_id()?, NodeId(node), file.etcd_version()?);
+        let etcd = Etcd::new(Arc::clone(&service), identity, handle.metrics());
+        let connections =
+            connections.with_namespaces(Arc::new(etcd.context("counting responses")?));
         let metrics = (connections.clone(), routes.clone());
         // Traces begin in a layer of the router.
         let connections = match telemetry {

@@ -48,8 +48,13 @@ impl Counters {
 
     /// Starts to count `call` if it reads or writes keys. Watches, cuts and turns wait by design.
     pub(crate) fn begin(&self, call: &Call, start: Instant) -> Option<Request<'_>> {
-        if matches!(call, Call::Watch(_) | Call::Cut(_) | Call::Turn(_))
-            || !matches!(call.scope(), Scope::Read | Scope::Write)
+        let scope = match call {
+            Call::Namespace(request) => request.scope(),
+            _ => call.scope(),
+        };
+        if call.is_long_poll()
+            || matches!(call, Call::Cut(_) | Call::Turn(_))
+            || !matches!(scope, Scope::Read | Scope::Write)
         {
             return None;
         }
@@ -76,7 +81,13 @@ impl Counters {
     }
 
     fn count_groups(&self, call: &Call) {
-        let mut groups = (call.keys()).map(|key| self.placement.group_of(shard_of(key)));
+        // A namespace is placed as a key with its name would be.
+        let namespace = match call {
+            Call::Namespace(request) => Some(request.name.as_str().as_bytes()),
+            _ => None,
+        };
+        let mut groups =
+            (call.keys().chain(namespace)).map(|key| self.placement.group_of(shard_of(key)));
         // The first stays out of the set, so that a request for one key allocates nothing.
         let first = groups.next();
         let others = BTreeSet::from_iter(groups.filter(|group| Some(*group) != first));

@@ -4,6 +4,7 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
+use norikv_api::namespaces::Name;
 use norikv_api::parse_id;
 use norikv_placement::{AccessMode, Scope, TokenId};
 
@@ -37,6 +38,10 @@ pub(crate) struct CreateToken {
     /// Restrict the token to keys with this prefix. May be repeated.
     #[arg(long = "prefix", value_name = "PREFIX")]
     pub(crate) prefixes: Vec<OsString>,
+    /// Restrict the token to this namespace, which it reaches through etcd's API. The scope must be
+    /// `read` or `write`.
+    #[arg(long, value_name = "NAME", conflicts_with = "prefixes")]
+    pub(crate) namespace: Option<Name>,
     /// The number of days until the token expires. By default it is valid until revoked.
     #[arg(long, value_parser = number(1..=36_500_u32))]
     pub(crate) days: Option<u32>,
@@ -92,4 +97,5 @@ impl From<AccessArg> for AccessMode {
 
 const CREATE_HELP: &str = "Examples:
   norikv token create shop --scope write --prefix cart: --prefix order: --out shop.token
+  norikv token create patroni --scope write --namespace patroni --out patroni.token
   norikv token create prometheus --scope monitor --days 365 --out prometheus.token";

@@ -1,14 +1,16 @@
-//! `cert`: the authority of a cluster and the certificates of its nodes.
+//! `cert`: the CAs of a cluster, and the certificates of its nodes and clients.
 
+use std::fs;
+use std::path::Path;
 use std::process::ExitCode;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use norikv_host::config;
 use norikv_host::folders;
-use norikv_transport_quic::Authority;
+use norikv_transport_quic::{Authority, ClientAuthority, TrustedClients};
 
 use crate::cli::Cert;
-use crate::output;
+use crate::{output, shell};
 
 pub(super) fn run(args: Cert) -> Result<ExitCode> {
     match args {
@@ -37,6 +39,59 @@ pub(super) fn run(args: Cert) -> Result<ExitCode> {
                 folder.display()
             ))?;
         }
+        Cert::Client {
+            authority,
+            folder,
+            name,
+        } => {
+            issue_for_client(&authority, &name, &folder)?;
+            output::line(format!(
+                "created the certificate for the token {name:?} in {}",
+                folder.display()
+            ))?;
+        }
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Writes a client's certificate and key into `directory`, with the CA by which it verifies the nodes.
+pub(super) fn issue_for_client(authority: &Path, token_name: &str, directory: &Path) -> Result<()> {
+    ensure!(
+        !token_name.is_empty(),
+        "the name is empty; give that of a namespace's token"
+    );
+    let cluster_ca = authority.join(Authority::CERTIFICATE_FILE);
+    let cluster_ca = fs::read(&cluster_ca).with_context(|| {
+        format!(
+            "reading {}; specify the cluster's CA directory",
+            cluster_ca.display()
+        )
+    })?;
+    // Its `ca.crt` could be the cluster's own, or a node's.
+    let is_vacant = fs::read_dir(directory).map_or(true, |mut files| files.next().is_none());
+    ensure!(
+        is_vacant,
+        "{} is not empty; choose a new directory",
+        directory.display()
+    );
+    fs::create_dir_all(directory).with_context(|| format!("creating {}", directory.display()))?;
+    load_or_create_client_authority(authority)?.issue_into(token_name, directory)?;
+    let copy = directory.join(Authority::CERTIFICATE_FILE);
+    fs::write(&copy, cluster_ca).with_context(|| format!("writing {}", copy.display()))
+}
+
+/// A cluster that an earlier release has created has none yet.
+fn load_or_create_client_authority(authority: &Path) -> Result<ClientAuthority> {
+    let directory = authority.join(ClientAuthority::DIRECTORY);
+    if directory.exists() {
+        return Ok(ClientAuthority::load(&directory)?);
+    }
+    let created = ClientAuthority::create(config::draw()?)?;
+    created.save(&directory)?;
+    output::note(format!(
+        "created the clients' CA; copy {} to tls/{} on every node, which needs no restart",
+        shell::path(&directory.join(Authority::CERTIFICATE_FILE)),
+        TrustedClients::FILE
+    ));
+    Ok(created)
 }

@@ -15,8 +15,11 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use fs4::TryLockError;
-use norikv_client::{Client, Config};
+use norikv_api::namespaces::{Name, NamespaceChangeBody, SettingsBody};
+use norikv_client::{Client, Config, Error};
 use norikv_host::config::Begin;
+use norikv_protocol::cluster_version;
+use norikv_types::ErrorKind;
 use serde::Serialize;
 
 use crate::cli::{Dev, DevMore, Target};
@@ -56,19 +59,28 @@ pub(super) async fn run(
     layout
         .check_ports()
         .map_err(|error| strays::explain(&layout, error))?;
-    keep_running(&layout, &mut stop, args.restart, "the cluster", output).await
+    keep_running(
+        &layout,
+        target,
+        &mut stop,
+        args.restart,
+        "the cluster",
+        output,
+    )
+    .await
 }
 
 /// Runs the nodes of `layout` until Ctrl-C.
 async fn keep_running(
     layout: &Layout,
+    target: &Target,
     stop: &mut StopSignals,
     restart: bool,
     what: &str,
     output: Output,
 ) -> Result<ExitCode> {
     let mut nodes = Nodes::start(layout, restart)?;
-    let outcome = supervise(&mut nodes, layout, stop, restart, what, output).await;
+    let outcome = supervise(&mut nodes, layout, target, stop, restart, what, output).await;
     // Stop the nodes even after an error, such as a closed standard output.
     nodes.stop().await;
     outcome.map(|()| ExitCode::SUCCESS)
@@ -78,6 +90,7 @@ async fn keep_running(
 async fn supervise(
     nodes: &mut Nodes,
     layout: &Layout,
+    target: &Target,
     stop: &mut StopSignals,
     restart: bool,
     what: &str,
@@ -97,14 +110,21 @@ async fn supervise(
     let page = address.map(|address| format!("\nIn a browser:\n  http://{address}/ui"));
     let redis = layout.nodes.iter().find_map(|node| node.file.redis);
     let redis = redis.map(|address| format!("\nFor Redis clients:\n  redis://{address}"));
+    let etcd = match address {
+        Some(address) if create_default_namespace(target).await => Some(format!(
+            "\nFor etcd clients:\n  etcdctl --endpoints http://{address} put hello world"
+        )),
+        _ => None,
+    };
     match output {
         Output::Json => output::json(&serde_json::json!({ "ready": true }))?,
         Output::Table => output::line(format!(
-            "ready; Ctrl-C stops {what}. In another terminal:\n  {} --data-dir {} put hello world{}{}",
+            "ready; Ctrl-C stops {what}. In another terminal:\n  {} --data-dir {} put hello world{}{}{}",
             shell::norikv(),
             shell::path(&layout.data_dir),
             page.unwrap_or_default(),
-            redis.unwrap_or_default()
+            redis.unwrap_or_default(),
+            etcd.unwrap_or_default()
         ))?,
     }
     loop {
@@ -121,6 +141,36 @@ async fn supervise(
             }
         }
     }
+}
+
+/// Returns whether the namespace exists. The rest of the cluster is useful without it.
+async fn create_default_namespace(target: &Target) -> bool {
+    const POLL_INTERVAL: Duration = Duration::from_millis(20);
+    const UPGRADE_TIMEOUT: Duration = Duration::from_secs(10);
+    let create = async {
+        let endpoints = norikv_host::config::endpoints_in(&target.data_dir)?;
+        let client = Client::secured(Config::new(endpoints), super::security(target)?);
+        // The data of an earlier release reaches this version a moment after the nodes are ready.
+        while client.map().await?.version < cluster_version::NAMESPACES {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+        let change = NamespaceChangeBody::Create {
+            name: Name::default(),
+            settings: SettingsBody::default(),
+        };
+        match client.change_namespace(&change).await {
+            Err(Error::Refused(body)) if body.code == ErrorKind::PreconditionFailed => Ok(()),
+            result => Ok::<_, anyhow::Error>(result?),
+        }
+    };
+    let result = tokio::time::timeout(UPGRADE_TIMEOUT, create).await;
+    let result = result.unwrap_or_else(|elapsed| Err(elapsed.into()));
+    if let Err(error) = &result {
+        output::warn(format!(
+            "cannot create the namespace for etcd clients: {error:#}"
+        ));
+    }
+    result.is_ok()
 }
 
 #[derive(Serialize)]

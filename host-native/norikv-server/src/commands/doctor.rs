@@ -66,6 +66,7 @@ pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Re
                 let is_known = findings.iter().any(is_ending);
                 let of_nodes = survey.findings().into_iter();
                 findings.extend(of_nodes.filter(|it| !(is_known && is_ending(it))));
+                findings.extend(certificates::check_clients_ca(&survey.reports, &target.data_dir));
                 findings.extend(super::cluster::leaders::finding(&client, &survey).await);
                 findings.extend(survey.map.iter().flat_map(notes::of_map));
                 outages = survey.outages();

@@ -56,6 +56,15 @@ async fn create(client: &Client, args: CreateToken, output: Output) -> Result<()
         );
         body.prefixes.push(NarrowScope::Monitor.prefix());
     }
+    if let Some(name) = &args.namespace {
+        ensure!(
+            matches!(args.scope, ScopeArg::Read | ScopeArg::Write),
+            "a namespace's token must have the scope read or write"
+        );
+        super::namespace::find(client, name).await?;
+        body.prefixes
+            .push(NarrowScope::namespace_prefix(name.as_str()));
+    }
     body.minutes = args.days.map(|days| days * 24 * 60);
     // Write the file first, so that a failure leaves no token in the cluster.
     if let Some(path) = &args.out {
@@ -107,7 +116,11 @@ fn list(access: &AccessBody, output: Output) -> Result<()> {
     let mut table = output::table(["ID", "NAME", "SCOPE", "PREFIXES", "ENDS"]);
     for token in tokens {
         let narrow = token.narrow_scope();
-        let prefixes = if token.prefixes.is_empty()
+        let namespace = token.namespace();
+        let scope = narrow.filter(|_| namespace.is_none());
+        let prefixes = if let Some(name) = namespace {
+            format!("namespace {}", output::text(name.as_bytes()))
+        } else if token.prefixes.is_empty()
             || token.prefixes.contains(&String::new())
             || narrow.is_some()
         {
@@ -118,7 +131,7 @@ fn list(access: &AccessBody, output: Output) -> Result<()> {
         table.add_row([
             token.id.to_string(),
             token.name.clone(),
-            narrow
+            scope
                 .map_or_else(|| token.scope.word(), NarrowScope::word)
                 .to_owned(),
             prefixes,

@@ -57,7 +57,9 @@ impl Export<'_> {
     }
 
     fn may_include(&self, lost: &LostBody) -> bool {
-        !matches!(lost, LostBody::Key(key) if path::decode(key).is_ok_and(|key| !key.starts_with(self.prefix)))
+        // An export has no keys of namespaces.
+        !matches!(lost, LostBody::Namespace(_))
+            && !matches!(lost, LostBody::Key(key) if path::decode(key).is_ok_and(|key| !key.starts_with(self.prefix)))
     }
 }
 
@@ -72,6 +74,9 @@ pub(crate) fn describe_lost(lost: &LostBody) -> String {
             text(&to.1),
             to.0
         ),
+        LostBody::Namespace(name) => {
+            format!("the whole namespace {}", output::text(name.as_bytes()))
+        }
         _ => "unknown keys".to_owned(),
     }
 }

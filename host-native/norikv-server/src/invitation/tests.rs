@@ -17,6 +17,7 @@ fn invitation(node: u64) -> Invitation {
         endpoints: vec!["db1.example:8001".to_owned()],
         names: vec!["db.example".to_owned()],
         token: None,
+        clients_ca: None,
         authorities: String::new(),
         certificate: String::new(),
         key: String::new(),

@@ -22,6 +22,7 @@ mod damage;
 mod deploy;
 mod dev;
 mod doctor;
+mod etcd;
 mod everyday;
 mod failures;
 mod founding;

@@ -3,7 +3,7 @@
 mod company;
 mod hosts;
 mod manual;
-mod scene;
+pub(crate) mod scene;
 mod token_recovery;
 
 use std::fs;

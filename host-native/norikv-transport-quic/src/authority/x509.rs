@@ -16,6 +16,12 @@ pub(super) fn public_key<'a>(certificate: &'a X509Certificate<'_>) -> &'a [u8] {
     &certificate.public_key().subject_public_key.data
 }
 
+pub(super) fn are_related(one: &X509Certificate<'_>, other: &X509Certificate<'_>) -> bool {
+    public_key(one) == public_key(other)
+        || one.issuer() == other.subject()
+        || other.issuer() == one.subject()
+}
+
 pub(super) fn is_root(certificate: &X509Certificate<'_>) -> bool {
     certificate.subject().as_raw() == certificate.issuer().as_raw()
 }

@@ -7,13 +7,15 @@ use std::sync::Arc;
 
 use rustls::ServerConfig;
 use rustls::crypto::ring;
-use rustls::server::{ClientHello, ResolvesServerCert, ServerSessionMemoryCache};
+use rustls::server::{
+    ClientHello, ResolvesServerCert, ServerSessionMemoryCache, WebPkiClientVerifier,
+};
 use rustls::sign::CertifiedKey;
 use rustls::version::{TLS12, TLS13};
 
 use super::{Credentials, tls};
-use crate::Error;
 use crate::authority::x509;
+use crate::{Error, TrustedClients};
 
 impl Credentials {
     /// The TLS configuration for clients over TCP. Clients need no certificate.
@@ -30,6 +32,20 @@ impl Credentials {
     /// # Errors
     /// `Tls` when a key does not match its certificate.
     pub fn for_clients_showing(&self, shown: &Self) -> Result<ServerConfig, Error> {
+        self.for_clients_trusting(shown, None)
+    }
+
+    /// Like [`for_clients_showing`](Self::for_clients_showing). If there are `trusted` CAs, a client may present
+    /// a certificate that one of them has issued.
+    ///
+    /// # Errors
+    /// The same.
+    pub fn for_clients_trusting(
+        &self,
+        shown: &Self,
+        trusted: Option<&TrustedClients>,
+    ) -> Result<ServerConfig, Error> {
+        let verifier = trusted.map(TrustedClients::verifier).transpose()?;
         let chain = self.chain.iter().filter_map(|der| x509::parse(der).ok());
         let choice = Choice {
             own_issuers: chain.map(|it| it.issuer().as_raw().to_vec()).collect(),
@@ -39,7 +55,9 @@ impl Credentials {
         let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_protocol_versions(&[&TLS13, &TLS12])
             .map_err(tls)?
-            .with_no_client_auth()
+            .with_client_cert_verifier(
+                verifier.unwrap_or_else(WebPkiClientVerifier::no_client_auth),
+            )
             .with_cert_resolver(Arc::new(choice));
         config.alpn_protocols = [b"h2".to_vec(), b"http/1.1".to_vec()].into();
         // Sessions end with this configuration, so none outlives a renewal.

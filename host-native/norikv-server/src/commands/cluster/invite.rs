@@ -11,7 +11,7 @@ use norikv_client::{Client, Config};
 use norikv_host::config::PeerEntry;
 use norikv_host::folders::{self, AUTHORITY, private_file};
 use norikv_placement::{AccessMode, NarrowScope, Scope};
-use norikv_transport_quic::Authority;
+use norikv_transport_quic::{Authority, ClientAuthority};
 use norikv_types::NodeId;
 
 use super::first_answer;
@@ -68,6 +68,13 @@ pub(in crate::commands) async fn make(
     hosts: &[String],
 ) -> Result<Invitation> {
     let issuer = folders::authority(authority)?;
+    let clients_ca = authority
+        .join(ClientAuthority::DIRECTORY)
+        .join(Authority::CERTIFICATE_FILE);
+    let clients_ca = (clients_ca.exists())
+        .then(|| std::fs::read_to_string(&clients_ca))
+        .transpose()
+        .with_context(|| format!("reading {}", clients_ca.display()))?;
     // A trial, so that a bad host or authority leaves no member and no token behind.
     folders::issue(&issuer, 0, hosts)?;
     let seen = first_answer(client).await?.1;
@@ -121,6 +128,7 @@ pub(in crate::commands) async fn make(
         names: folders::host_names(hosts),
         token,
         authorities: String::new(),
+        clients_ca,
         certificate: String::new(),
         key: String::new(),
     };

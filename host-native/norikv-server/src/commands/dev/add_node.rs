@@ -41,7 +41,7 @@ pub(super) async fn run(target: &Target, restart: bool, output: Output) -> Resul
         data_dir: data_dir.to_path_buf(),
         nodes: vec![NodeLayout { folder, file }],
     };
-    keep_running(&layout, &mut stop, restart, "this node", output).await
+    keep_running(&layout, target, &mut stop, restart, "this node", output).await
 }
 
 /// Lifetime of the invitation. The node normally joins at once.

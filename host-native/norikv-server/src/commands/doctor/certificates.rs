@@ -3,9 +3,11 @@
 use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use norikv_api::ReportBody;
 use norikv_host::certificates::{CERTIFICATE_FILE, earliest_expiry};
+use norikv_host::folders::AUTHORITY;
 use norikv_host::health::certificates::{describe, ends_soon};
-use norikv_transport_quic::Credentials;
+use norikv_transport_quic::{Authority, ClientAuthority, Credentials, TrustedClients};
 
 use super::Finding;
 
@@ -21,7 +23,9 @@ pub(super) fn check(folder: &Path) -> Vec<Finding> {
     ];
     let for_clients = folder.join(CERTIFICATE_FILE).exists();
     let for_clients = for_clients.then_some((CERTIFICATE_FILE, own));
-    (files.into_iter().chain(for_clients))
+    let clients_ca = folder.join(TrustedClients::FILE).exists();
+    let clients_ca = clients_ca.then_some((TrustedClients::FILE, authority));
+    (files.into_iter().chain(for_clients).chain(clients_ca))
         .map(|(name, remedy)| {
             let path = folder.join(name);
             match earliest_expiry(&path) {
@@ -33,7 +37,44 @@ pub(super) fn check(folder: &Path) -> Vec<Finding> {
             }
         })
         .chain(mismatch(folder))
+        .chain(unusable_clients_ca(folder))
         .collect()
+}
+
+/// Names the nodes that lack the clients' CA, if another node has it, or the operator's `data_dir` does.
+pub(super) fn check_clients_ca(reports: &[ReportBody], data_dir: &Path) -> Vec<Finding> {
+    let source = Path::new(AUTHORITY)
+        .join(ClientAuthority::DIRECTORY)
+        .join(Authority::CERTIFICATE_FILE);
+    let is_in_use =
+        data_dir.join(&source).exists() || reports.iter().any(|report| report.has_clients_ca);
+    let lacking = reports
+        .iter()
+        .filter(|report| is_in_use && !report.has_clients_ca);
+    let finding = |report: &ReportBody| {
+        Finding::problem(
+            "certificates",
+            format!("node {}", report.view.node),
+            "it lacks the clients' CA, so it rejects etcd clients that have only a certificate",
+            format!(
+                "copy {} to the node's tls/{}",
+                source.display(),
+                TrustedClients::FILE
+            ),
+        )
+    };
+    lacking.map(finding).collect()
+}
+
+fn unusable_clients_ca(folder: &Path) -> Option<Finding> {
+    let error = TrustedClients::load_from(folder, &Credentials::load_from(folder).ok()?).err()?;
+    let remedy = "replace it with authority/clients/ca.crt; the node does not start with this file";
+    Some(Finding::problem(
+        "certificates",
+        folder.display(),
+        error.to_string(),
+        remedy,
+    ))
 }
 
 /// Files that cannot be read are no mismatch. The key may be closed to this user.

@@ -13,7 +13,7 @@ use crate::cluster::Started;
 use crate::{http, output_text, wait_for};
 
 /// In its commands, `10.0.0.N` stands for a loopback address, and `norikv` uses the folder `cluster`.
-pub(super) struct Scene {
+pub(crate) struct Scene {
     running: BTreeMap<u8, Started>,
     folder: TempDir,
     /// An address without its last digit.
@@ -22,7 +22,7 @@ pub(super) struct Scene {
 
 impl Scene {
     /// `tens` gives each test its own addresses.
-    pub(super) fn new(tens: u8) -> Self {
+    pub(crate) fn new(tens: u8) -> Self {
         Self {
             running: BTreeMap::new(),
             folder: tempfile::tempdir().unwrap(),
@@ -31,7 +31,7 @@ impl Scene {
     }
 
     /// Makes and starts a cluster of one node, with further `flags` for `init`.
-    pub(super) fn found(&mut self, flags: &str) {
+    pub(crate) fn found(&mut self, flags: &str) {
         self.run(&format!(
             "norikv init --nodes 10.0.0.1:7000 --groups 1 --out cluster {flags}"
         ));
@@ -40,7 +40,7 @@ impl Scene {
     }
 
     /// Adds node 2, with further `flags` for `invite`.
-    pub(super) fn join(&mut self, flags: &str) {
+    pub(crate) fn join(&mut self, flags: &str) {
         self.run(&format!("norikv cluster invite --out invitation {flags}"));
         self.start(
             2,
@@ -50,56 +50,56 @@ impl Scene {
     }
 
     /// Starts a node. If it runs, it is killed first.
-    pub(super) fn start(&mut self, node: u8, flags: &str) {
+    pub(crate) fn start(&mut self, node: u8, flags: &str) {
         self.running.remove(&node);
         let mut start = self.shell(&format!("exec norikv start {flags}"));
         let child = start.stderr(Stdio::null()).spawn().unwrap();
         self.running.insert(node, Started(child));
     }
 
-    pub(super) fn wait_until_ready(&self, node: u8) {
+    pub(crate) fn wait_until_ready(&self, node: u8) {
         wait_for("a node that serves", || {
             (http::get(&self.address(node), "/readyz")?.status == 200).then_some(())
         });
     }
 
-    pub(super) fn wait_for_log(&self, folder: &str, words: &str, times: usize) {
+    pub(crate) fn wait_for_log(&self, folder: &str, words: &str, times: usize) {
         wait_for(words, || {
             let log = self.read(&format!("{folder}/log/norikv.log"));
             (log.matches(words).count() >= times).then_some(())
         });
     }
 
-    pub(super) fn address(&self, node: u8) -> String {
+    pub(crate) fn address(&self, node: u8) -> String {
         format!("{}{node}:7000", self.network)
     }
 
-    pub(super) fn path(&self, name: &str) -> PathBuf {
+    pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
 
-    pub(super) fn read(&self, name: &str) -> String {
+    pub(crate) fn read(&self, name: &str) -> String {
         fs::read_to_string(self.path(name)).unwrap()
     }
 
     /// Trusts what the operator trusts now.
-    pub(super) fn anonymous(&self) -> Security {
+    pub(crate) fn anonymous(&self) -> Security {
         Security::trusting(&self.read("cluster/authority/ca.crt")).unwrap()
     }
 
-    pub(super) fn operator(&self) -> Security {
+    pub(crate) fn operator(&self) -> Security {
         let token = BearerToken::parse(&self.read("cluster/token")).unwrap();
         self.anonymous().with_token(token)
     }
 
-    pub(super) fn client(&self, node: u8, security: Security) -> Client {
+    pub(crate) fn client(&self, node: u8, security: Security) -> Client {
         let mut config = Config::new([self.address(node)]);
         config.timeout = Duration::from_secs(60);
         config.attempt_timeout = Duration::from_secs(30);
         Client::secured(config, security)
     }
 
-    pub(super) fn run(&self, script: &str) -> String {
+    pub(crate) fn run(&self, script: &str) -> String {
         let output = self.shell(script).output().unwrap();
         assert!(
             output.status.success(),
@@ -110,7 +110,7 @@ impl Scene {
     }
 
     /// Runs a command that must fail with `words`.
-    pub(super) fn refuses(&self, script: &str, words: &str) {
+    pub(crate) fn refuses(&self, script: &str, words: &str) {
         let output = self.shell(script).output().unwrap();
         let said = output_text(&output);
         assert_eq!(output.status.code(), Some(1), "{script}: {said}");

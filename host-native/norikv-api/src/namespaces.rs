@@ -1,0 +1,109 @@
+//! JSON bodies for the administration of namespaces.
+
+pub use norikv_protocol::namespace::Name;
+use norikv_protocol::namespace::{Revision, Settings, Status};
+use norikv_types::GroupId;
+use serde::{Deserialize, Serialize};
+
+/// The response to `GET /admin/namespaces`.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct NamespacesBody {
+    /// The namespaces, by name.
+    pub namespaces: Vec<NamespaceBody>,
+    /// The groups that did not respond. Their namespaces are missing.
+    pub unavailable_groups: Vec<u32>,
+}
+
+/// One namespace.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct NamespaceBody {
+    /// Its name.
+    pub name: Name,
+    /// Distinguishes it from earlier and later namespaces with this name.
+    pub id: u64,
+    /// The Raft group that holds it.
+    pub group: u32,
+    /// False while it is being imported.
+    pub open: bool,
+    /// Its current revision.
+    pub revision: u64,
+    /// The number of keys.
+    pub keys: u64,
+    /// The number of leases.
+    pub leases: u64,
+    /// The size of its current keys and values, to which the quota applies.
+    pub live_bytes: u64,
+    /// The same, with the history.
+    pub stored_bytes: u64,
+    /// The limit for `live_bytes`.
+    pub quota_bytes: u64,
+    /// How long history is kept, unless a client compacts it.
+    pub retention_ms: u64,
+}
+
+/// The body of `POST /admin/namespaces`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+#[non_exhaustive]
+pub enum NamespaceChangeBody {
+    /// Creates an empty namespace.
+    Create {
+        /// Its name.
+        name: Name,
+        /// Its limits.
+        #[serde(default)]
+        settings: SettingsBody,
+    },
+    /// Revokes the tokens of a namespace, and deletes it.
+    Drop {
+        /// Its name.
+        name: Name,
+        /// Its [`id`](NamespaceBody::id), so that a delayed request cannot delete a successor.
+        id: u64,
+    },
+}
+
+/// The limits of a namespace. An absent one keeps its value, or its default.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct SettingsBody {
+    /// See [`NamespaceBody::quota_bytes`]; 2 GiB by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub quota_bytes: Option<u64>,
+    /// See [`NamespaceBody::retention_ms`]; an hour by default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retention_ms: Option<u64>,
+}
+
+impl NamespaceBody {
+    /// The namespace `name` of `group`, which has `status` at `revision`.
+    #[must_use]
+    pub const fn new(name: Name, group: GroupId, revision: Revision, status: &Status) -> Self {
+        Self {
+            name,
+            id: status.id.0,
+            group: group.0,
+            open: status.is_open,
+            revision,
+            keys: status.keys,
+            leases: status.leases,
+            live_bytes: status.live_bytes,
+            stored_bytes: status.stored_bytes,
+            quota_bytes: status.settings.quota_bytes,
+            retention_ms: status.settings.retention_ms,
+        }
+    }
+}
+
+impl SettingsBody {
+    /// `settings` with the limits that are present here.
+    #[must_use]
+    pub fn over(self, mut settings: Settings) -> Settings {
+        settings.quota_bytes = self.quota_bytes.unwrap_or(settings.quota_bytes);
+        settings.retention_ms = self.retention_ms.unwrap_or(settings.retention_ms);
+        settings
+    }
+}

@@ -1,0 +1,149 @@
+//! `namespace`: creates, lists and drops namespaces.
+
+mod kubernetes;
+
+use std::process::ExitCode;
+
+use anyhow::{Result, bail, ensure};
+use indicatif::HumanBytes;
+use norikv_api::namespaces::{Name, NamespaceBody, NamespaceChangeBody};
+use norikv_client::Client;
+use norikv_placement::AccessMode;
+use serde_json::json;
+
+use self::kubernetes::ApiServer;
+use crate::cli::{CreateNamespace, Namespace, Target};
+use crate::output::{self, Output};
+
+pub(super) async fn run(
+    client: &Client,
+    args: Namespace,
+    target: &Target,
+    format: Output,
+) -> Result<ExitCode> {
+    match args {
+        Namespace::Create(args) => create(client, args, target, format).await?,
+        Namespace::List => list(client, format).await?,
+        Namespace::Drop { name, yes } => drop(client, name, yes, format).await?,
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// The namespace `name`, which must exist.
+pub(super) async fn find(client: &Client, name: &Name) -> Result<NamespaceBody> {
+    let listed = client.namespaces().await?;
+    match listed
+        .namespaces
+        .into_iter()
+        .find(|found| found.name == *name)
+    {
+        Some(found) => Ok(found),
+        None => {
+            check_complete(&listed.unavailable_groups)?;
+            bail!("there is no namespace {name}; `norikv namespace list` shows them")
+        }
+    }
+}
+
+async fn create(
+    client: &Client,
+    args: CreateNamespace,
+    target: &Target,
+    format: Output,
+) -> Result<()> {
+    let name = &args.name;
+    let map = client.map().await?;
+    // The files come first, so that a wrong path changes nothing in the cluster.
+    let api_server = ApiServer::prepare(&args, &map, &target.data_dir)?;
+    let change = NamespaceChangeBody::Create {
+        name: name.clone(),
+        settings: args.limits.into(),
+    };
+    if let Err(error) = client.change_namespace(&change).await {
+        api_server.inspect(ApiServer::discard);
+        return Err(error.into());
+    }
+    let mut flags = Vec::new();
+    if let Some(api_server) = &api_server {
+        api_server.create_token(client).await?;
+        flags = api_server.flags(&map);
+    }
+    match format {
+        Output::Json => output::json(&json!({ "name": name, "kube_apiserver_flags": flags }))?,
+        Output::Table if flags.is_empty() => {
+            output::line(format!("created the namespace {name}"))?;
+            output::note(format!(
+                "a client's user name is {name}, and its password is a token: `norikv token create NAME --scope write --namespace {name}`"
+            ));
+        }
+        Output::Table => {
+            output::note(format!(
+                "created the namespace {name}; start kube-apiserver with:"
+            ));
+            output::line(flags.join(" "))?;
+        }
+    }
+    if map.access.mode != AccessMode::Required {
+        output::warn(
+            "namespaces are unprotected while the cluster does not require tokens; `norikv cluster set access required` changes that",
+        );
+    }
+    Ok(())
+}
+
+async fn list(client: &Client, format: Output) -> Result<()> {
+    let listed = client.namespaces().await?;
+    if format == Output::Json {
+        listed.namespaces.iter().try_for_each(output::json)?;
+    } else {
+        let mut table = output::table([
+            "NAME", "GROUP", "REVISION", "KEYS", "LEASES", "SIZE", "QUOTA",
+        ]);
+        for namespace in &listed.namespaces {
+            table.add_row([
+                namespace.name.to_string(),
+                namespace.group.to_string(),
+                namespace.revision.to_string(),
+                namespace.keys.to_string(),
+                namespace.leases.to_string(),
+                HumanBytes(namespace.live_bytes).to_string(),
+                HumanBytes(namespace.quota_bytes).to_string(),
+            ]);
+        }
+        output::line(table.to_string())?;
+    }
+    check_complete(&listed.unavailable_groups)
+}
+
+async fn drop(client: &Client, name: Name, is_confirmed: bool, format: Output) -> Result<()> {
+    let NamespaceBody {
+        id,
+        keys,
+        live_bytes,
+        ..
+    } = find(client, &name).await?;
+    ensure!(
+        is_confirmed,
+        "this would permanently delete the namespace {name} (keys: {keys}, size: {}), and revoke its tokens; add --yes to confirm",
+        HumanBytes(live_bytes)
+    );
+    let change = NamespaceChangeBody::Drop {
+        name: name.clone(),
+        id,
+    };
+    client.change_namespace(&change).await?;
+    match format {
+        Output::Json => output::json(&json!({ "name": name, "keys": keys })),
+        Output::Table => output::line(format!("dropped the namespace {name}")),
+    }
+}
+
+fn check_complete(unavailable_groups: &[u32]) -> Result<()> {
+    let Some(first) = unavailable_groups.first() else {
+        return Ok(());
+    };
+    bail!(
+        "the list of namespaces is incomplete, because group {first} did not respond ({} in all); see `norikv cluster status`",
+        unavailable_groups.len()
+    )
+}

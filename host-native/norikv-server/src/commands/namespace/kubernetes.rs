@@ -1,0 +1,86 @@
+//! `namespace create --kubernetes`: the credentials of an API server, which can only present a certificate.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, ensure};
+use norikv_api::namespaces::Name;
+use norikv_api::{MapBody, MapChangeBody};
+use norikv_client::Client;
+use norikv_host::folders::AUTHORITY;
+use norikv_placement::{NarrowScope, Scope};
+use norikv_transport_quic::{Authority, ClientAuthority};
+
+use crate::cli::CreateNamespace;
+use crate::commands::cert;
+use crate::{shell, token};
+
+/// A certificate whose token has the name of its namespace.
+pub(super) struct ApiServer {
+    namespace: Name,
+    directory: PathBuf,
+}
+
+impl ApiServer {
+    /// Writes the certificate, if `args` ask for one.
+    pub(super) fn prepare(
+        args: &CreateNamespace,
+        map: &MapBody,
+        data_dir: &Path,
+    ) -> Result<Option<Self>> {
+        let Some(directory) = args.kubernetes.clone() else {
+            return Ok(None);
+        };
+        let namespace = args.name.clone();
+        // Until the new token exists, the certificate would have that one's rights.
+        let mut tokens = map.access.tokens.iter();
+        ensure!(
+            !tokens.any(|token| token.name == namespace.as_str() && token.namespace().is_some()),
+            "a namespace's token is already named {namespace}; see `norikv token list`"
+        );
+        let authority = (args.authority.clone()).unwrap_or_else(|| data_dir.join(AUTHORITY));
+        cert::issue_for_client(&authority, namespace.as_str(), &directory)?;
+        Ok(Some(Self {
+            namespace,
+            directory,
+        }))
+    }
+
+    /// Removes the files, which would be in the way of the next attempt.
+    pub(super) fn discard(&self) {
+        for (_, file) in FILES {
+            let _stays = fs::remove_file(self.directory.join(file));
+        }
+    }
+
+    /// Nobody learns the token's secret, so only the certificate can use it.
+    pub(super) async fn create_token(&self, client: &Client) -> Result<()> {
+        let name = self.namespace.as_str();
+        let (_, mut body) = token::draw(name.to_owned(), Scope::Write)?;
+        body.prefixes.push(NarrowScope::namespace_prefix(name));
+        let created = client.change_map(MapChangeBody::CreateToken(body)).await;
+        created.map(drop).with_context(|| {
+            format!("the certificate needs `norikv token create {name} --scope write --namespace {name}`")
+        })
+    }
+
+    pub(super) fn flags(&self, map: &MapBody) -> Vec<String> {
+        let addresses = map
+            .members
+            .iter()
+            .filter_map(|member| member.client_address.as_ref());
+        let urls = Vec::from_iter(addresses.map(|address| format!("https://{address}")));
+        let files = FILES
+            .map(|(flag, file)| format!("--{flag}={}", shell::path(&self.directory.join(file))));
+        [format!("--etcd-servers={}", urls.join(","))]
+            .into_iter()
+            .chain(files)
+            .collect()
+    }
+}
+
+const FILES: [(&str, &str); 3] = [
+    ("etcd-cafile", Authority::CERTIFICATE_FILE),
+    ("etcd-certfile", ClientAuthority::CERTIFICATE_FILE),
+    ("etcd-keyfile", ClientAuthority::KEY_FILE),
+];

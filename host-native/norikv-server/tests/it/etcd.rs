@@ -1,0 +1,182 @@
+//! etcd's API. `cargo xtask etcd` compares it with etcd, and runs real applications.
+
+mod bad_input;
+mod certificates;
+mod isolation;
+mod streams;
+
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
+use std::time::Duration;
+
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
+use serde_json::{Value, json};
+
+use crate::cluster::Cluster;
+use crate::{http, output_text};
+
+/// A client of the JSON API. Its login is a namespace and a password, joined by a colon, or empty.
+#[derive(Clone)]
+struct JsonClient {
+    address: String,
+    login: String,
+}
+
+/// The documents in the body of a response, as they arrive.
+struct Documents(BufReader<TcpStream>);
+
+impl JsonClient {
+    fn new(cluster: &Cluster, login: &str) -> Self {
+        Self {
+            address: cluster.nodes[0].http.clone(),
+            login: login.to_owned(),
+        }
+    }
+
+    /// HTTP/1.0 has no chunks, so the body needs no decoding.
+    fn open(&self, path: &str, body: &[u8]) -> Documents {
+        let mut socket = TcpStream::connect(&self.address).unwrap();
+        socket
+            .set_read_timeout(Some(Duration::from_secs(60)))
+            .unwrap();
+        let Self { address, login } = self;
+        let head = format!(
+            "POST /v3/{path} HTTP/1.0\r\nhost: {address}\r\nauthorization: {login}\r\ncontent-length: {}\r\n\r\n",
+            body.len()
+        );
+        let _rejected_early = socket.write_all(&[head.as_bytes(), body].concat());
+        let mut reader = BufReader::new(socket);
+        let head = reader.by_ref().lines().map(Result::unwrap);
+        head.take_while(|line| !line.is_empty()).for_each(drop);
+        Documents(reader)
+    }
+
+    /// The first document of the response, without the wrapper of a stream.
+    fn call(&self, path: &str, body: &Value) -> Value {
+        self.open(path, body.to_string().as_bytes()).next()
+    }
+
+    fn put(&self, key: &str, value: &str) {
+        let response = self.call("kv/put", &json!({ "key": b64(key), "value": b64(value) }));
+        assert!(response["header"].is_object(), "{response}");
+    }
+
+    /// Watches all keys, and waits until the watcher is created.
+    fn watch(&self) -> Documents {
+        let request = json!({ "create_request": all_keys() }).to_string();
+        let mut documents = self.open("watch", request.as_bytes());
+        assert_eq!(documents.next()["created"], true);
+        documents
+    }
+}
+
+impl Documents {
+    fn next(&mut self) -> Value {
+        let mut line = String::new();
+        self.0.read_line(&mut line).unwrap();
+        let document: Value = serde_json::from_str(&line).unwrap();
+        let inner = [&document["result"], &document["error"]]
+            .into_iter()
+            .find(|inner| inner.is_object());
+        inner.unwrap_or(&document).clone()
+    }
+}
+
+fn b64(text: &str) -> String {
+    STANDARD.encode(text)
+}
+
+fn all_keys() -> Value {
+    json!({ "key": b64("\0"), "range_end": b64("\0") })
+}
+
+/// Runs `norikv`, which must succeed, and returns its standard output.
+fn run(cluster: &Cluster, words: &str) -> String {
+    let output = cluster.run(&Vec::from_iter(words.split(' ')));
+    assert!(output.status.success(), "{words}: {}", output_text(&output));
+    String::from_utf8(output.stdout).unwrap().trim().to_owned()
+}
+
+#[test]
+fn dev_serves_keys_leases_and_watches_and_counts_the_responses() {
+    let cluster = Cluster::start();
+    let client = JsonClient::new(&cluster, "");
+    let mut events = client.watch();
+    assert_eq!(
+        client.call("lease/grant", &json!({ "ID": 7, "TTL": 60 }))["TTL"],
+        "60"
+    );
+    client.call(
+        "kv/put",
+        &json!({ "key": b64("k"), "value": b64("v"), "lease": 7 }),
+    );
+    let item = json!({ "key": b64("k"), "value": b64("v"), "lease": "7", "version": "1", "create_revision": "2", "mod_revision": "2" });
+    assert_eq!(client.call("kv/range", &all_keys())["kvs"], json!([item]));
+    assert_eq!(
+        client.call("lease/keepalive", &json!({ "ID": 7 }))["TTL"],
+        "60"
+    );
+    client.call("lease/revoke", &json!({ "ID": 7 }));
+    assert_eq!(events.next()["events"], json!([{ "kv": item }]));
+    assert_eq!(events.next()["events"][0]["type"], "DELETE");
+    let error = client.call("lease/revoke", &json!({ "ID": 7 }));
+    assert_eq!(error["message"], "etcdserver: requested lease not found");
+
+    let metrics = http::get(&client.address, "/metrics").unwrap().body;
+    let metrics = String::from_utf8(metrics).unwrap();
+    for line in [
+        r#"norikv_etcd_responses_total{code="NotFound",method="LeaseRevoke"} 1"#,
+        r#"norikv_etcd_response_seconds_count{method="LeaseRevoke"} 2"#,
+        r#"norikv_responses_total{code="ok",kind="read",protocol="etcd"} 1"#,
+    ] {
+        assert!(metrics.contains(line), "{line}");
+    }
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn drop_needs_confirmation_and_ends_streams_and_tokens() {
+    let cluster = Cluster::start();
+    run(&cluster, "namespace create shop --quota 1KiB");
+    run(&cluster, "token create shop --scope write --namespace shop");
+    let client = JsonClient::new(&cluster, "shop:");
+    client.put("k", "v");
+    let full = client.call(
+        "kv/put",
+        &json!({ "key": b64("k"), "value": b64(&"v".repeat(2_000)) }),
+    );
+    assert_eq!(full["message"], "etcdserver: mvcc: database space exceeded");
+    let mut events = client.watch();
+
+    for (words, error) in [
+        (
+            "namespace drop shop",
+            "(keys: 1, size: 66 B), and revoke its tokens; add --yes",
+        ),
+        ("namespace create shop", "already exists"),
+        (
+            "token create shop --scope read --namespace shop",
+            "another namespace or scope",
+        ),
+        (
+            "token create other --scope admin --namespace shop",
+            "read or write",
+        ),
+        (
+            "token create other --scope read --namespace typo",
+            "there is no namespace typo",
+        ),
+    ] {
+        let output = cluster.run(&Vec::from_iter(words.split(' ')));
+        assert!(
+            !output.status.success() && output_text(&output).contains(error),
+            "{words}: {}",
+            output_text(&output)
+        );
+    }
+    run(&cluster, "namespace drop shop --yes");
+    assert_eq!(events.next()["code"], 9);
+    assert!(!run(&cluster, "token list").contains("shop"));
+    assert!(!run(&cluster, "namespace list").contains("shop"));
+}

@@ -1,0 +1,87 @@
+//! Client certificates, with a real `etcdctl`.
+
+use crate::tls::scene::Scene;
+use crate::wait_for;
+
+/// A shell line that starts `etcdctl` for `node`, with the certificate in `directory`.
+fn etcdctl(node: u8, directory: &str) -> String {
+    format!(
+        "etcdctl --endpoints https://10.0.0.{node}:7000 --cacert cluster/authority/ca.crt --command-timeout 3s \
+         --cert {directory}/client.crt --key {directory}/client.key"
+    )
+}
+
+#[test]
+#[ignore = "needs etcdctl"]
+fn certificate_selects_only_a_namespace_token_until_that_is_revoked() {
+    let mut scene = Scene::new(3);
+    scene.found("");
+    scene.run("until norikv namespace list; do sleep 0.1; done");
+    let flags = scene.run("norikv namespace create prod --kubernetes prod");
+    assert!(
+        flags.contains(&format!("--etcd-servers=https://{}", scene.address(1))),
+        "{flags}"
+    );
+    let prod = etcdctl(1, "prod");
+    scene.run(&format!("{prod} put k v"));
+    scene.refuses(
+        &format!("{prod} snapshot save file || exit 1"),
+        "use `norikv backup`",
+    );
+    scene.refuses(
+        &format!("{} get k", prod.split(" --cert").next().unwrap()),
+        "user name is empty",
+    );
+    scene.refuses(
+        "etcdctl --endpoints http://10.0.0.1:7000 get k",
+        "only over TLS",
+    );
+
+    // The admin's token is named `operator`, and a node's certificate comes from the other CA.
+    scene.run("norikv cert client cluster/authority admin --name operator");
+    scene.refuses(
+        &format!("{} get k", etcdctl(1, "admin")),
+        "permission denied",
+    );
+    scene.run("mkdir node; cp cluster/node-1/tls/node.crt node/client.crt; cp cluster/node-1/tls/node.key node/client.key");
+    scene.refuses(&format!("{} get k", etcdctl(1, "node")), "Error");
+
+    let revoke = "norikv token revoke $(norikv token list | awk '/prod/ {print $1}')";
+    let watch = format!(
+        "{prod} watch k --rev 1 >events 2>&1 & until grep -q PUT events; do sleep 0.1; done; {revoke}; wait; cat events"
+    );
+    assert!(scene.run(&watch).contains("permission denied"));
+    scene.refuses(&format!("{prod} get k"), "permission denied");
+}
+
+#[test]
+#[ignore = "needs etcdctl"]
+fn joining_node_gets_the_clients_ca_and_doctor_names_one_without_it() {
+    let mut scene = Scene::new(4);
+    scene.found("--host 10.0.0.2");
+    scene.run("until norikv namespace list; do sleep 0.1; done; norikv namespace create prod --kubernetes prod");
+    scene.run("norikv cluster invite --out invitation --host 10.0.0.2");
+    scene.start(
+        2,
+        "--join invitation --data-dir 2 --quic 10.0.0.2:7000 --http 10.0.0.2:7000",
+    );
+    scene.wait_until_ready(2);
+    let put = format!("{} put k v", etcdctl(2, "prod"));
+    scene.run(&put);
+
+    let lacks_it = || scene.run("norikv doctor --json | grep \"lacks the clients' CA\" || true");
+    assert_eq!(lacks_it(), "");
+    scene.run("mv 2/tls/clients-ca.crt saved.crt");
+    wait_for("the finding", || {
+        lacks_it().contains("node 2").then_some(())
+    });
+    scene.refuses(&put, "user name is empty");
+
+    scene.run("cp 2/tls/ca.crt 2/tls/clients-ca.crt");
+    scene.wait_for_log("2", "a client could pass as a node", 1);
+    scene.run("cp saved.crt 2/tls/clients-ca.crt");
+    wait_for("the reload", || {
+        (!lacks_it().contains("node 2")).then_some(())
+    });
+    scene.run(&put);
+}

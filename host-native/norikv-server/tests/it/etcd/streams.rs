@@ -1,0 +1,70 @@
+//! Large ranges, and watchers that do not read.
+
+use std::process::Command;
+
+use serde_json::Value;
+
+use super::{JsonClient, all_keys, b64};
+use crate::cluster::Cluster;
+use crate::output_text;
+
+#[test]
+#[ignore = "needs etcdctl"]
+fn range_of_many_pages_is_one_response_in_both_formats() {
+    let cluster = Cluster::start();
+    let (client, value) = (JsonClient::new(&cluster, ""), "v".repeat(300_000));
+    let keys = Vec::from_iter((10..45).map(|number| format!("k{number}")));
+    keys.iter().for_each(|key| client.put(key, &value));
+    let assert_has = |response: &Value, expected: &mut dyn Iterator<Item = &String>| {
+        let items = response["kvs"].as_array().unwrap();
+        assert!(items.iter().all(|item| item["value"] == b64(&value)));
+        let keys = items.iter().map(|item| item["key"].as_str().unwrap());
+        assert_eq!(
+            Vec::from_iter(keys),
+            Vec::from_iter(expected.map(|key| b64(key)))
+        );
+    };
+    let etcdctl = |flags: &[&str]| -> Value {
+        let mut command = Command::new("etcdctl");
+        command.args([
+            "--endpoints",
+            &client.address,
+            "--command-timeout=60s",
+            "get",
+            "--prefix",
+            "k",
+            "-w",
+            "json",
+        ]);
+        let output = command.args(flags).output().unwrap();
+        assert!(output.status.success(), "{}", output_text(&output));
+        serde_json::from_slice(&output.stdout).unwrap()
+    };
+
+    assert_has(&client.call("kv/range", &all_keys()), &mut keys.iter());
+    assert_has(&etcdctl(&[]), &mut keys.iter());
+    let limited = etcdctl(&["--limit=30", "--order=DESCEND"]);
+    assert_has(&limited, &mut keys.iter().rev().take(30));
+    assert_eq!(
+        (&limited["more"], &limited["count"]),
+        (&true.into(), &35.into())
+    );
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn stalled_watcher_delays_nobody_and_misses_nothing() {
+    let cluster = Cluster::start();
+    let (client, value) = (JsonClient::new(&cluster, ""), "v".repeat(500_000));
+    let (mut stalled, mut attentive) = (client.watch(), client.watch());
+    let revision_in = |response: Value| response["events"][0]["kv"]["mod_revision"].clone();
+    // Far more than the socket and the feed hold for a stream.
+    let revisions = 2..30;
+    for revision in revisions.clone() {
+        client.put("k", &value);
+        assert_eq!(revision_in(attentive.next()), revision.to_string());
+    }
+    for revision in revisions {
+        assert_eq!(revision_in(stalled.next()), revision.to_string());
+    }
+}

@@ -1,0 +1,70 @@
+//! etcd's ways to present credentials.
+//!
+//! The user name selects the namespace, and the password is a token. `Authenticate` returns both, joined by a
+//! colon. So every node accepts its result, and none has to remember it.
+
+use std::sync::Arc;
+
+use axum::http::HeaderMap;
+use axum::http::header::AUTHORIZATION;
+use norikv_frontend::{Arrival, Login, NamespaceClient, Service};
+use norikv_types::ErrorKind;
+
+use crate::error::Error;
+use crate::exchange::{Exchange, Outcome};
+use crate::proto::{AuthenticateRequest, AuthenticateResponse};
+
+/// Admits a client by the token in its `headers`, or else by its certificate.
+pub(crate) async fn admit<S: Service>(
+    service: &Arc<S>,
+    arrival: &Arrival,
+    headers: &HeaderMap,
+) -> Result<NamespaceClient<S>, Error> {
+    let login = login_in(headers)?;
+    let has_login = login.is_some();
+    (arrival.admit(service, login).await).map_err(|failure| match failure.kind {
+        ErrorKind::Unauthenticated if !has_login => Error::NO_USER,
+        _ => failure.into(),
+    })
+}
+
+/// Admits the client of an `Authenticate`. Also returns the token for its later requests.
+pub(crate) async fn admit_by_password<S: Service>(
+    service: &Arc<S>,
+    arrival: &Arrival,
+    AuthenticateRequest { name, password }: AuthenticateRequest,
+) -> Result<(NamespaceClient<S>, String), Error> {
+    let login = Login::new(name.parse().or(Err(Error::AUTH_FAILED))?, &password);
+    let client =
+        (arrival.admit(service, Some(login)).await).map_err(|failure| match failure.kind {
+            ErrorKind::Unauthenticated | ErrorKind::Forbidden => Error::AUTH_FAILED,
+            _ => failure.into(),
+        })?;
+    // While tokens are not checked, the password may be any text, but the result must fit into a header.
+    let password = password.replace(|character: char| !character.is_ascii_graphic(), "");
+    Ok((client, format!("{name}:{password}")))
+}
+
+/// Completes an `Authenticate`.
+pub(crate) async fn confirm<S: Service>(mut exchange: Exchange<S>, token: String) -> Outcome {
+    let (revision, _) = exchange.check_namespace().await?;
+    let header = exchange.header(revision);
+    Ok(exchange.respond(&AuthenticateResponse { header, token }))
+}
+
+fn login_in(headers: &HeaderMap) -> Result<Option<Login>, Error> {
+    let header = headers.get("token").or_else(|| headers.get(AUTHORIZATION));
+    // Some clients send an empty token if they have no credentials.
+    let Some(header) = header.filter(|header| !header.is_empty()) else {
+        return Ok(None);
+    };
+    let parse = |text: &str| {
+        let (name, password) = text
+            .strip_prefix("Bearer ")
+            .unwrap_or(text)
+            .split_once(':')?;
+        Some(Login::new(name.parse().ok()?, password))
+    };
+    let login = header.to_str().ok().and_then(parse);
+    login.map(Some).ok_or(Error::INVALID_TOKEN)
+}

@@ -1,0 +1,103 @@
+//! One request of an admitted client, from its body to its response.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::body::Body;
+use axum::http::Response;
+use bytes::Bytes;
+use futures::{Stream, TryStreamExt};
+use norikv_frontend::{Arrival, NamespaceClient, Service, StreamSlot};
+use norikv_protocol::namespace::{self, Action, Read, Rejection, Reply, Revision, Status};
+use prost::Message;
+use serde::Serialize;
+
+use crate::Etcd;
+use crate::error::Error;
+use crate::method::Method;
+use crate::proto::{HeaderOnly, ResponseHeader};
+use crate::wire::{Format, Requests, responses};
+
+pub(crate) struct Exchange<S> {
+    pub(crate) etcd: Arc<Etcd<S>>,
+    pub(crate) arrival: Arc<Arrival>,
+    pub(crate) client: NamespaceClient<S>,
+    pub(crate) format: Format,
+    pub(crate) requests: Requests,
+}
+
+pub(crate) type Outcome = Result<Response<Body>, Error>;
+
+impl<S: Service> Exchange<S> {
+    /// Sends `action` to the client's namespace, and returns its revision and its reply.
+    pub(crate) async fn call(&mut self, action: Action) -> Result<(Revision, Reply), Error> {
+        let timeout = match &action {
+            Action::Read(read) | Action::SerializableRead(read) if !read.is_point() => SCAN_TIMEOUT,
+            _ => TIMEOUT,
+        };
+        let response = self.client.call(action, timeout).await?;
+        self.accepted(response)
+    }
+
+    pub(crate) fn accepted(
+        &self,
+        response: namespace::Response,
+    ) -> Result<(Revision, Reply), Error> {
+        let reply = response
+            .result
+            .map_err(|rejection| self.rejected(rejection))?;
+        Ok((response.revision, reply))
+    }
+
+    pub(crate) fn rejected(&self, rejection: Rejection) -> Error {
+        Error::rejected(self.client.namespace(), rejection)
+    }
+
+    /// Checks that the namespace exists, which needs no leader. A method that does not otherwise use the
+    /// namespace calls this, so that a cluster without namespaces serves nothing.
+    pub(crate) async fn check_namespace(&mut self) -> Result<(Revision, Status), Error> {
+        match self.call(Action::SerializableRead(Read::Status)).await? {
+            (revision, Reply::Status(status)) if status.is_open => Ok((revision, status)),
+            _ => Err(self.rejected(Rejection::NotOpen)),
+        }
+    }
+
+    /// Prepares a response that does not end by itself.
+    pub(crate) async fn begin_stream(&mut self) -> Result<StreamSlot, Error> {
+        let slot = self.arrival.budget().open_stream()?;
+        self.requests.finish_if_json().await?;
+        Ok(slot)
+    }
+
+    pub(crate) fn header(&self, revision: Revision) -> Option<ResponseHeader> {
+        self.etcd.identity.header(revision)
+    }
+
+    pub(crate) fn respond(&self, message: &(impl Message + Serialize)) -> Response<Body> {
+        responses::single(self.format, message)
+    }
+
+    pub(crate) fn respond_with_header(&self, revision: Revision) -> Response<Body> {
+        let header = self.header(revision);
+        self.respond(&HeaderOnly { header })
+    }
+
+    /// Gives itself to `items`, and streams what that returns. An error that ends the stream is counted.
+    pub(crate) fn into_stream<T>(
+        self,
+        method: Method,
+        items: impl FnOnce(Self) -> T,
+    ) -> Response<Body>
+    where
+        T: Stream<Item = Result<Bytes, Error>> + Send + 'static,
+    {
+        let (etcd, format) = (Arc::clone(&self.etcd), self.format);
+        let count = move |error: &Error| etcd.metrics.count(method, error.code);
+        responses::streamed(format, items(self).inspect_err(count))
+    }
+}
+
+/// etcd's is the same. A client that has a shorter deadline cancels its request.
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(7);
+/// The first page of a range counts all its keys, of which there may be millions.
+const SCAN_TIMEOUT: Duration = Duration::from_secs(20);

@@ -1,0 +1,109 @@
+//! The task that does a feed's I/O: it sends its reads to the node, and its notices to the streams.
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use norikv_frontend::Service;
+use norikv_protocol::namespace::{Action, FeedOutput, Name, ReadId, Request, Response};
+use norikv_protocol::{Answer, Call, Failure};
+use norikv_types::{ErrorKind, Mono};
+use tokio::time::{Instant, sleep_until};
+
+use super::{Delivery, Feeds, SharedFeed, State};
+
+/// Drives the feed of `namespace` until it has no stream.
+pub(super) async fn run<S: Service>(
+    feeds: Feeds,
+    service: Arc<S>,
+    namespace: Name,
+    shared: Arc<SharedFeed>,
+) {
+    let started = Instant::now();
+    let now = || Mono::ZERO + started.elapsed();
+    let mut reads = FuturesUnordered::new();
+    let (mut next_tick, mut access) = (now() + TICK_INTERVAL, service.access());
+    let mut timer = pin!(sleep_until(started));
+    loop {
+        let (wake_at, has_streams) = {
+            let (now, state) = (now(), &mut *shared.state.lock());
+            if now >= next_tick {
+                next_tick = now + TICK_INTERVAL;
+                let before = std::mem::replace(&mut access, service.access());
+                state.tick(!Arc::ptr_eq(&before, &access));
+            }
+            while let Some((id, action)) = state.feed.poll_read(now) {
+                reads.push(read(&*service, &namespace, id, action));
+            }
+            state.distribute();
+            let retry_at = state.feed.poll_timeout(now).unwrap_or(next_tick);
+            (retry_at.min(next_tick), !state.outboxes.is_empty())
+        };
+        if !has_streams && feeds.remove_if_unused(&namespace) {
+            return;
+        }
+        let deadline = started + wake_at.since(Mono::ZERO);
+        if timer.deadline() != deadline {
+            timer.as_mut().reset(deadline);
+        }
+        tokio::select! {
+            Some((id, result)) = reads.next() => {
+                shared.state.lock().feed.handle_result(now(), id, result);
+            }
+            () = shared.changed.notified() => {}
+            () = &mut timer => {}
+        }
+    }
+}
+
+impl State {
+    fn distribute(&mut self) {
+        while let Some(output) = self.feed.poll_output() {
+            let (stream, delivery) = match output {
+                FeedOutput::Send {
+                    stream,
+                    notice,
+                    bytes,
+                } => (stream, Delivery::Notice(notice, bytes)),
+                FeedOutput::Closed { stream, reason } => (stream, Delivery::Closed(reason)),
+                _ => unreachable!("the feed has no other outputs"),
+            };
+            // The stream may have ended since the feed queued the output.
+            if let Some(outbox) = self.outboxes.get_mut(&stream) {
+                outbox.push(delivery);
+            }
+        }
+    }
+
+    fn tick(&mut self, has_access_changed: bool) {
+        for outbox in self.outboxes.values_mut() {
+            outbox.tick();
+            if has_access_changed {
+                outbox.note_access_changed();
+            }
+        }
+    }
+}
+
+async fn read<S: Service>(
+    service: &S,
+    namespace: &Name,
+    id: ReadId,
+    action: Action,
+) -> (ReadId, Result<Response, Failure>) {
+    let call = Call::Namespace(Box::new(Request::new(namespace.clone(), action)));
+    let result = (service.call(call, READ_TIMEOUT).await).and_then(|answer| match answer {
+        Answer::Namespace(response) => Ok(*response),
+        _ => Err(Failure::refused(
+            ErrorKind::Internal,
+            "unexpected response type",
+        )),
+    });
+    (id, result)
+}
+
+const TICK_INTERVAL: Duration = Duration::from_secs(1);
+/// An idle feed polls this often, and can report progress only after a poll.
+const READ_TIMEOUT: Duration = Duration::from_secs(3);

@@ -1,0 +1,59 @@
+//! The notices that wait for one stream.
+//!
+//! Streams share the memory of an event, so one that keeps up costs next to nothing, and a large value with a
+//! thousand watchers must not count a thousand times. But a stream that falls behind keeps its events alive
+//! alone. So **a notice counts against its connection's budget once it has waited from one tick to the next.**
+//! If the node then runs out of memory for its clients, it closes the connections that hold the most.
+
+use norikv_frontend::{Budget, Charge};
+use tokio::sync::mpsc;
+
+use super::Delivery;
+
+#[derive(Debug)]
+pub(super) struct Outbox {
+    sender: mpsc::UnboundedSender<Delivery>,
+    unsent_bytes: u64,
+    /// The part of `unsent_bytes` that was already there at the last tick.
+    older_bytes: u64,
+    charge: Charge,
+}
+
+impl Outbox {
+    pub(super) fn new(budget: &Budget) -> (Self, mpsc::UnboundedReceiver<Delivery>) {
+        let (sender, receiver) = mpsc::unbounded_channel();
+        let outbox = Self {
+            sender,
+            unsent_bytes: 0,
+            older_bytes: 0,
+            charge: budget.charge_answer(0),
+        };
+        (outbox, receiver)
+    }
+
+    pub(super) fn push(&mut self, delivery: Delivery) {
+        if let Delivery::Notice(_, bytes) = delivery {
+            self.unsent_bytes += bytes;
+        }
+        let sent = self.sender.send(delivery);
+        sent.expect("a subscription removes its outbox before it drops its receiver");
+    }
+
+    pub(super) const fn note_sent(&mut self, bytes: u64) {
+        self.unsent_bytes -= bytes;
+        self.older_bytes = self.older_bytes.saturating_sub(bytes);
+    }
+
+    /// Tells an idle stream to check its token. Any other one does so before its next response.
+    pub(super) fn note_access_changed(&mut self) {
+        if self.unsent_bytes == 0 {
+            self.push(Delivery::AccessChanged);
+        }
+    }
+
+    pub(super) fn tick(&mut self) {
+        self.charge
+            .set(usize::try_from(self.older_bytes).unwrap_or(usize::MAX));
+        self.older_bytes = self.unsent_bytes;
+    }
+}

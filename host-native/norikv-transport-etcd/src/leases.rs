@@ -1,0 +1,71 @@
+//! The Lease service.
+
+pub(crate) mod keep_alive;
+
+use norikv_frontend::Service;
+use norikv_protocol::namespace::{Action, Read, Rejection, Reply, Write};
+
+use crate::convert::{positive, signed};
+use crate::error::Error;
+use crate::exchange::{Exchange, Outcome, TIMEOUT};
+use crate::proto::{
+    Empty, Lease, LeaseGrantRequest, LeaseLeasesResponse, LeaseResponse, LeaseTimeToLiveRequest,
+    LeaseTimeToLiveResponse,
+};
+
+pub(crate) async fn grant<S: Service>(mut exchange: Exchange<S>) -> Outcome {
+    let LeaseGrantRequest { ttl, id: lease } = exchange.requests.only().await?;
+    let ttl = positive(ttl).unwrap_or(0);
+    let action = Action::Write(Write::Grant { lease, ttl });
+    let (revision, Reply::Granted { lease, ttl }) = exchange.call(action).await? else {
+        return Err(Error::unexpected_reply());
+    };
+    Ok(exchange.respond(&LeaseResponse {
+        header: exchange.header(revision),
+        id: lease,
+        ttl: signed(ttl),
+    }))
+}
+
+pub(crate) async fn revoke<S: Service>(mut exchange: Exchange<S>) -> Outcome {
+    let Lease { id } = exchange.requests.only().await?;
+    let (revision, _) = exchange.call(Action::Write(Write::Revoke(id))).await?;
+    Ok(exchange.respond_with_header(revision))
+}
+
+pub(crate) async fn time_to_live<S: Service>(mut exchange: Exchange<S>) -> Outcome {
+    let LeaseTimeToLiveRequest { id, keys } = exchange.requests.only().await?;
+    let read = Read::Lease {
+        lease: id,
+        lists_keys: keys,
+    };
+    let response = exchange.client.call(Action::Read(read), TIMEOUT).await?;
+    let (ttl, granted_ttl, keys) = match response.result {
+        Ok(Reply::Lease {
+            ttl,
+            remaining_ms,
+            keys,
+        }) => (signed(remaining_ms / 1_000), signed(ttl), keys),
+        Ok(_) => return Err(Error::unexpected_reply()),
+        Err(Rejection::LeaseNotFound) => (-1, 0, Vec::new()),
+        Err(rejection) => return Err(exchange.rejected(rejection)),
+    };
+    Ok(exchange.respond(&LeaseTimeToLiveResponse {
+        header: exchange.header(response.revision),
+        id,
+        ttl,
+        granted_ttl,
+        keys,
+    }))
+}
+
+pub(crate) async fn list<S: Service>(mut exchange: Exchange<S>) -> Outcome {
+    let Empty {} = exchange.requests.only().await?;
+    let (revision, Reply::Leases(ids)) = exchange.call(Action::Read(Read::Leases)).await? else {
+        return Err(Error::unexpected_reply());
+    };
+    Ok(exchange.respond(&LeaseLeasesResponse {
+        header: exchange.header(revision),
+        leases: ids.into_iter().map(|id| Lease { id }).collect(),
+    }))
+}

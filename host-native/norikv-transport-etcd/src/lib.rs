@@ -1,0 +1,32 @@
+#![doc = include_str!("../README.md")]
+//!
+//! | module | job |
+//! |---|---|
+//! | `method`, `server` | find a request's method, admit its client, and count the response |
+//! | `wire` | reads and writes messages, as gRPC or as JSON |
+//! | `convert` | translates between etcd's messages and those of a namespace |
+//! | `kv`, `leases`, `watch`, `cluster`, `auth` | the methods |
+//! | `feeds` | runs one feed for all watchers of a namespace |
+//!
+//! **Invariant: a client's request reaches a namespace only through its `NamespaceClient`.** A feed is shared,
+//! so it reads with the node's rights, and each stream checks its client's before every response.
+#![forbid(unsafe_code)]
+
+mod auth;
+mod cluster;
+mod convert;
+mod error;
+mod exchange;
+mod feeds;
+mod identity;
+mod kv;
+mod leases;
+mod method;
+mod metrics;
+mod proto;
+mod server;
+mod watch;
+mod wire;
+
+pub use identity::{EtcdVersion, Identity, InvalidVersion};
+pub use server::Etcd;

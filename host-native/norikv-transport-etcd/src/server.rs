@@ -1,0 +1,152 @@
+//! Takes a request from its path to its method, and counts the response.
+
+use std::fmt;
+use std::panic::{RefUnwindSafe, UnwindSafe};
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::Request;
+use axum::http::{self, Response};
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use nori_observe::Meter;
+use norikv_frontend::{Arrival, NamespaceApi, Service};
+use tonic::Code;
+
+use crate::error::Error;
+use crate::exchange::Exchange;
+use crate::feeds::Feeds;
+use crate::method::{self, Method, Route};
+use crate::metrics::Metrics;
+use crate::wire::{Format, Requests, responses};
+use crate::{Identity, auth, cluster, kv, leases, watch};
+
+/// etcd's API, for [`Connections::with_namespaces`](norikv_frontend::Connections::with_namespaces).
+#[non_exhaustive]
+pub struct Etcd<S> {
+    pub(crate) service: Arc<S>,
+    pub(crate) identity: Identity,
+    pub(crate) feeds: Feeds,
+    pub(crate) metrics: Metrics,
+}
+
+impl<S: Service> Etcd<S> {
+    /// Serves the namespaces of `service`, and registers its metrics in `meter`.
+    ///
+    /// # Errors
+    /// When `meter` already counts the responses of another one.
+    pub fn new(
+        service: Arc<S>,
+        identity: Identity,
+        meter: &Meter,
+    ) -> Result<Self, nori_observe::Error> {
+        Ok(Self {
+            service,
+            identity,
+            feeds: Feeds::default(),
+            metrics: Metrics::register(meter)?,
+        })
+    }
+
+    async fn respond(
+        self: Arc<Self>,
+        (method, format): (Method, Format),
+        request: Request,
+        arrival: Arc<Arrival>,
+    ) -> Result<Response<Body>, Error> {
+        self.check_channel(&arrival, &request)?;
+        let (head, body) = request.into_parts();
+        if method == Method::Unsupported {
+            return Err(method::unsupported(head.uri.path()));
+        }
+        if head.method != http::Method::POST {
+            return Err(Error::own(Code::Unimplemented, "the method must be POST"));
+        }
+        let mut requests = Requests::new(method, format, body);
+        let (client, token) = if method == Method::Authenticate {
+            auth::admit_by_password(&self.service, &arrival, requests.only().await?).await?
+        } else {
+            let admitted = auth::admit(&self.service, &arrival, &head.headers);
+            (admitted.await?, String::new())
+        };
+        client.count_request(method == Method::LeaseKeepAlive)?;
+        let exchange = Exchange {
+            etcd: self,
+            arrival,
+            client,
+            format,
+            requests,
+        };
+        match method {
+            Method::Range => kv::range(exchange).await,
+            Method::Put => kv::put(exchange).await,
+            Method::DeleteRange => kv::delete(exchange).await,
+            Method::Txn => kv::txn(exchange).await,
+            Method::Compact => kv::compact(exchange).await,
+            Method::Watch => watch::open(exchange, watch::requires_leader(&head.headers)).await,
+            Method::LeaseGrant => leases::grant(exchange).await,
+            Method::LeaseRevoke => leases::revoke(exchange).await,
+            Method::LeaseKeepAlive => leases::keep_alive::open(exchange).await,
+            Method::LeaseTimeToLive => leases::time_to_live(exchange).await,
+            Method::LeaseLeases => leases::list(exchange).await,
+            Method::MemberList => cluster::members(exchange).await,
+            Method::Status => cluster::status(exchange).await,
+            Method::Alarm => cluster::alarm(exchange).await,
+            Method::Defragment => cluster::defragment(exchange).await,
+            Method::Authenticate => auth::confirm(exchange, token).await,
+            Method::Unsupported => unreachable!("it was rejected above"),
+        }
+    }
+
+    /// These errors keep their text, since `permission denied` would not tell a user to turn on TLS.
+    fn check_channel(&self, arrival: &Arrival, request: &Request) -> Result<(), Error> {
+        let checked = arrival.check_channel(&*self.service, request);
+        checked.map_err(|failure| Error::own(Code::PermissionDenied, failure.message))
+    }
+}
+
+impl<S: Service> NamespaceApi for Etcd<S> {
+    fn takes(&self, path: &str) -> bool {
+        Route::of(path).is_some()
+    }
+
+    fn serve(
+        self: Arc<Self>,
+        request: Request,
+        arrival: Arrival,
+    ) -> BoxFuture<'static, Response<Body>> {
+        match Route::of(request.uri().path()) {
+            Some(Route::Method(method, format)) => Box::pin(async move {
+                let arrival = Arc::new(arrival);
+                let pending = self.metrics.begin(method, &arrival);
+                let responding =
+                    Arc::clone(&self).respond((method, format), request, Arc::clone(&arrival));
+                let result = responding.await;
+                pending.end(result.as_ref().err());
+                result.unwrap_or_else(|error| responses::failed(format, &error))
+            }),
+            // Like `/readyz`, it needs neither a token nor TLS.
+            Some(Route::Health) => async move { cluster::health(&*self.service).await }.boxed(),
+            Some(Route::Version) | None => {
+                let response = match self.check_channel(&arrival, &request) {
+                    Ok(()) => cluster::version(self.identity.version),
+                    Err(error) => responses::failed(Format::Json, &error),
+                };
+                std::future::ready(response).boxed()
+            }
+        }
+    }
+}
+
+impl<S> fmt::Debug for Etcd<S> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let identity = &self.identity;
+        f.debug_struct("Etcd")
+            .field("identity", identity)
+            .finish_non_exhaustive()
+    }
+}
+
+// A panic stops the node, so no half-changed feed is used again. This keeps `Connections` unwind safe.
+impl<S> UnwindSafe for Etcd<S> {}
+impl<S> RefUnwindSafe for Etcd<S> {}

@@ -1,0 +1,295 @@
+//! The Watch service: one stream, with any number of watchers.
+//!
+//! The feed decides what each watcher gets. This module gives the watchers the IDs by which the client knows
+//! them, and keeps the responses in the order that etcd's clients rely on:
+//!
+//! 1. Clients match `created` to their requests by its order. So the next request is read only after the last
+//!    has had its `created`.
+//! 2. Clients join fragments only if nothing comes between them. So no request is read during a series.
+//! 3. Nothing follows `canceled`. A watcher that has lost its ID gets none of the notices still queued for it.
+
+mod outgoing;
+
+use std::collections::BTreeMap;
+
+use axum::http::HeaderMap;
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use futures::{FutureExt, stream};
+use norikv_frontend::{Charge, Service, StreamSlot};
+use norikv_placement::Scope;
+use norikv_protocol::namespace::{CloseReason, Notice, Revision, WatcherId};
+use norikv_types::ErrorKind;
+use tonic::Code;
+
+use self::outgoing::Outgoing;
+use crate::convert::{requests, signed};
+use crate::error::Error;
+use crate::exchange::{Exchange, Outcome};
+use crate::feeds::{Delivery, EncodedEvent, Subscription};
+use crate::method::Method;
+use crate::proto::watch_request::RequestUnion;
+use crate::proto::{WatchCreateRequest, WatchRequest, WatchResponse};
+
+struct WatchStream<S> {
+    exchange: Exchange<S>,
+    requires_leader: bool,
+    subscription: Subscription,
+    intake: Intake,
+    /// Whether the last notice was a fragment.
+    is_in_fragments: bool,
+    /// The client's ID for each watcher, and what the watcher costs its connection.
+    watchers: BTreeMap<WatcherId, (i64, Charge)>,
+    by_client_id: BTreeMap<i64, WatcherId>,
+    /// The next ID to try for a client that leaves the choice to the server.
+    next_client_id: i64,
+    /// The highest revision seen, for responses that have none of their own.
+    revision: Revision,
+    outgoing: Outgoing,
+    /// The size of the notices in `outgoing`, as the feed counts them.
+    taken_bytes: u64,
+    /// Ends the stream once `outgoing` is empty.
+    error: Option<Error>,
+    stopping: BoxFuture<'static, ()>,
+    _slot: StreamSlot,
+}
+
+/// Whether the client's next request may be read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Intake {
+    Open,
+    AwaitingCreated,
+    /// The client has closed its half. Its watchers go on.
+    Ended,
+}
+
+/// Whether the client wants its watches to fail while there is no leader, instead of waiting.
+pub(crate) fn requires_leader(headers: &HeaderMap) -> bool {
+    (["hasleader", "grpc-metadata-hasleader"].iter())
+        .any(|name| headers.get(*name).is_some_and(|value| value == "true"))
+}
+
+pub(crate) async fn open<S: Service>(mut exchange: Exchange<S>, requires_leader: bool) -> Outcome {
+    let slot = exchange.begin_stream().await?;
+    let (revision, _) = exchange.check_namespace().await?;
+    Ok(exchange.into_stream(Method::Watch, |exchange| {
+        let (etcd, budget) = (&exchange.etcd, exchange.arrival.budget());
+        let watch_stream = WatchStream {
+            subscription: (etcd.feeds).subscribe(
+                &etcd.service,
+                exchange.client.namespace(),
+                budget,
+            ),
+            outgoing: Outgoing::new(exchange.format),
+            stopping: exchange.arrival.stopping().boxed(),
+            exchange,
+            requires_leader,
+            intake: Intake::Open,
+            is_in_fragments: false,
+            watchers: BTreeMap::new(),
+            by_client_id: BTreeMap::new(),
+            next_client_id: 0,
+            revision,
+            taken_bytes: 0,
+            error: None,
+            _slot: slot,
+        };
+        stream::try_unfold(Box::new(watch_stream), |mut watch_stream| async move {
+            Ok(Some((watch_stream.next_frame().await?, watch_stream)))
+        })
+    }))
+}
+
+impl<S: Service> WatchStream<S> {
+    async fn next_frame(&mut self) -> Result<Bytes, Error> {
+        loop {
+            if let Some(frame) = self.outgoing.pop_frame() {
+                return Ok(frame);
+            }
+            self.error.take().map_or(Ok(()), Err)?;
+            if self.taken_bytes > 0 {
+                self.subscription
+                    .note_sent(std::mem::take(&mut self.taken_bytes));
+            }
+            let may_read = self.intake == Intake::Open && !self.is_in_fragments;
+            tokio::select! {
+                request = self.exchange.requests.next(), if may_read => {
+                    self.exchange.client.authorize(Scope::Read)?;
+                    self.handle_request(request?);
+                }
+                Some(delivery) = self.subscription.deliveries.recv() => {
+                    self.exchange.client.authorize(Scope::Read)?;
+                    self.handle_deliveries(delivery);
+                }
+                () = &mut self.stopping => return Err(Error::STOPPED),
+            }
+        }
+    }
+
+    fn handle_request(&mut self, request: Option<WatchRequest>) {
+        let buffered_bytes = self.exchange.requests.buffered_bytes();
+        self.exchange.arrival.note_buffered(buffered_bytes);
+        match request.map(|request| request.request_union) {
+            None => self.intake = Intake::Ended,
+            Some(Some(RequestUnion::CreateRequest(request))) => match self.create(&request) {
+                Ok(()) => self.intake = Intake::AwaitingCreated,
+                Err(cancel_reason) => self.outgoing.push(WatchResponse {
+                    created: true,
+                    canceled: true,
+                    cancel_reason,
+                    ..self.response(NO_WATCHER, self.revision)
+                }),
+            },
+            Some(Some(RequestUnion::CancelRequest(request))) => {
+                if let Some(&watcher) = self.by_client_id.get(&request.watch_id) {
+                    self.subscription.cancel(watcher);
+                    self.send_canceled(watcher, 0);
+                }
+            }
+            Some(Some(RequestUnion::ProgressRequest(_))) => self.subscription.request_progress(),
+            // A kind of request that is newer than this server. etcd ignores it too.
+            Some(None) => {}
+        }
+    }
+
+    fn create(&mut self, request: &WatchCreateRequest) -> Result<(), String> {
+        let watch = requests::watch(request)?;
+        let client_id = match request.watch_id {
+            0 => self.choose_client_id(),
+            NO_WATCHER => return Err("norikv: the watch ID -1 is reserved".to_owned()),
+            id if self.by_client_id.contains_key(&id) => {
+                return Err("mvcc: duplicate watch ID provided on the WatchStream".to_owned());
+            }
+            id => id,
+        };
+        let watcher = self.subscription.watch(watch)?;
+        let bytes = WATCHER_BYTES + request.key.len() + request.range_end.len();
+        let charge = self.exchange.arrival.budget().charge_request(bytes);
+        self.watchers.insert(watcher, (client_id, charge));
+        self.by_client_id.insert(client_id, watcher);
+        Ok(())
+    }
+
+    fn choose_client_id(&mut self) -> i64 {
+        loop {
+            let id = self.next_client_id;
+            self.next_client_id += 1;
+            if !self.by_client_id.contains_key(&id) {
+                return id;
+            }
+        }
+    }
+
+    /// Handles `first`, and those after it that fit into the same frame.
+    fn handle_deliveries(&mut self, first: Delivery) {
+        let mut next = Some(first);
+        while let Some(delivery) = next.take() {
+            match delivery {
+                Delivery::Notice(notice, bytes) => {
+                    self.taken_bytes += bytes;
+                    self.handle_notice(notice);
+                }
+                Delivery::Closed(reason) => return self.error = Some(self.error_for(reason)),
+                Delivery::AccessChanged => {}
+            }
+            if self.taken_bytes < outgoing::FRAME_BYTES as u64 {
+                next = self.subscription.deliveries.try_recv().ok();
+            }
+        }
+    }
+
+    fn handle_notice(&mut self, notice: Notice<EncodedEvent>) {
+        match notice {
+            Notice::Created { watcher, revision } => {
+                assert_eq!(
+                    self.intake,
+                    Intake::AwaitingCreated,
+                    "only one watcher is starting"
+                );
+                self.intake = Intake::Open;
+                self.revision = self.revision.max(revision);
+                self.outgoing.push(WatchResponse {
+                    created: true,
+                    ..self.response(self.watchers[&watcher].0, revision)
+                });
+            }
+            Notice::Events {
+                watcher,
+                revision,
+                events,
+                is_fragment,
+            } => {
+                self.is_in_fragments = is_fragment;
+                self.revision = self.revision.max(revision);
+                if let Some(&(client_id, _)) = self.watchers.get(&watcher) {
+                    self.send_events(client_id, &events, is_fragment);
+                }
+            }
+            Notice::Progress { watcher, revision } => {
+                let client_id = match watcher {
+                    Some(watcher) => self.watchers.get(&watcher).map(|(id, _)| *id),
+                    None => Some(NO_WATCHER),
+                };
+                if let Some(client_id) = client_id {
+                    self.outgoing.push(self.response(client_id, revision));
+                }
+            }
+            Notice::Compacted { watcher, oldest } => self.send_canceled(watcher, oldest),
+            _ => unreachable!("the feed has no other notices"),
+        }
+    }
+
+    /// Sends one response per revision, as etcd does to a watcher that keeps up.
+    fn send_events(&mut self, client_id: i64, events: &[EncodedEvent], is_fragment: bool) {
+        let mut revisions = events
+            .chunk_by(|one, next| one.revision == next.revision)
+            .peekable();
+        while let Some(events) = revisions.next() {
+            let response = WatchResponse {
+                fragment: is_fragment && revisions.peek().is_none(),
+                ..self.response(client_id, events[0].revision)
+            };
+            self.outgoing.push_with_events(response, events);
+        }
+    }
+
+    /// Forgets a watcher, and tells the client. `oldest` is 0 unless the watcher is compacted.
+    fn send_canceled(&mut self, watcher: WatcherId, oldest: Revision) {
+        if let Some((client_id, _)) = self.watchers.remove(&watcher) {
+            self.by_client_id.remove(&client_id);
+            self.outgoing.push(WatchResponse {
+                canceled: true,
+                compact_revision: signed(oldest),
+                ..self.response(client_id, self.revision)
+            });
+        }
+    }
+
+    fn response(&self, watch_id: i64, revision: Revision) -> WatchResponse {
+        WatchResponse {
+            header: self.exchange.header(revision),
+            watch_id,
+            ..WatchResponse::default()
+        }
+    }
+
+    fn error_for(&self, reason: CloseReason) -> Error {
+        match reason {
+            CloseReason::Rejected(rejection) => self.exchange.rejected(rejection),
+            // After this error a client gives up, and Kubernetes lists everything again. After any other
+            // `Unavailable` it resumes, perhaps at another node.
+            CloseReason::Unavailable(failure)
+                if self.requires_leader && failure.kind == ErrorKind::NoLeader =>
+            {
+                Error::NO_LEADER
+            }
+            CloseReason::Unavailable(failure) => Error::own(Code::Unavailable, failure.message),
+            _ => Error::unexpected_reply(),
+        }
+    }
+}
+
+/// The ID in a response for the whole stream, or for a watcher that was not created.
+const NO_WATCHER: i64 = -1;
+/// The memory of a watcher, besides its keys.
+const WATCHER_BYTES: usize = 512;
