@@ -80,6 +80,8 @@ pub(crate) const GROUPS: u32 = 8;
 pub(crate) const TRANSACTIONS_VERSION: u16 = 4;
 /// The cluster version from which `MGET` is atomic.
 pub(crate) const ATOMIC_MGET_VERSION: u16 = 5;
+/// The cluster version that has namespaces.
+pub(crate) const NAMESPACES_VERSION: u16 = 6;
 
 impl Cluster {
     /// Creates the folders, relays and file systems of a cluster, and starts its nodes.

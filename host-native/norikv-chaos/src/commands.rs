@@ -5,6 +5,7 @@
 
 pub(crate) mod cluster;
 pub(crate) mod common;
+pub(crate) mod etcd;
 pub(crate) mod failover;
 pub(crate) mod faults;
 pub(crate) mod partial;

@@ -9,6 +9,7 @@ mod bank;
 mod churn;
 mod cluster;
 mod compat;
+mod etcd;
 mod failover;
 mod fault;
 mod finale;
@@ -37,6 +38,7 @@ pub use churn::{Change, Changed, ChurnOptions, ChurnReport, churn};
 pub use cluster::{Settings, Sizes};
 #[expect(deprecated, reason = "the former name stays available")]
 pub use compat::upgrade;
+pub use etcd::{EtcdCounts, EtcdReport, etcd};
 pub use failover::{Failover, FailoverOptions, GIVE_UP, Kill, Spread, failover};
 pub use fault::{Fault, Kind, Lane, Links, Target, Trouble};
 pub use finale::Rest;

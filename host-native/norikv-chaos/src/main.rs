@@ -34,6 +34,8 @@ enum What {
     Partial(commands::common::Common),
     /// Checks transactions across groups, snapshots and backups under faults.
     Transactions(commands::transactions::Args),
+    /// Checks the histories, watches and locks of etcd clients under faults.
+    Etcd(commands::etcd::Args),
     /// Ages a cluster with default settings, and checks its data and its use of resources.
     Soak(commands::soak::Args),
 }
@@ -46,6 +48,7 @@ fn main() -> ExitCode {
         Some(What::Cluster(args)) => commands::cluster::run(args),
         Some(What::Partial(common)) => commands::partial::run(common),
         Some(What::Transactions(args)) => commands::transactions::run(args),
+        Some(What::Etcd(args)) => commands::etcd::run(args),
         Some(What::Soak(args)) => commands::soak::run(args),
         None => commands::faults::run(&cli.faults),
     };

@@ -77,6 +77,11 @@ pub enum Violation {
         /// Who read what.
         seen: String,
     },
+    /// An etcd client has seen something that the history of its namespace contradicts.
+    NamespaceInconsistent {
+        /// Who saw what.
+        seen: String,
+    },
     /// A resource exceeded its bound, or kept growing at constant data.
     Unbounded {
         /// The resource and its measurements.
@@ -182,6 +187,9 @@ impl fmt::Display for Violation {
                 write!(f, "not strictly serializable: {anomalies}")
             }
             Self::LedgerMismatch { seen } => write!(f, "the ledger does not match: {seen}"),
+            Self::NamespaceInconsistent { seen } => {
+                write!(f, "a namespace is inconsistent: {seen}")
+            }
             Self::Unbounded { seen } => write!(f, "a resource is not bounded: {seen}"),
             Self::Inconclusive { why } => write!(f, "the run is inconclusive: {why}"),
         }

@@ -197,6 +197,17 @@ fn under_faults_the_total_holds_and_the_lists_are_strictly_serializable() {
 }
 
 #[test]
+#[ignore = "needs etcdctl"]
+fn under_faults_etcd_clients_see_one_history_and_locks_exclude() {
+    let mut plan = Command::new(env!("CARGO_BIN_EXE_norikv-chaos"));
+    plan.args("etcd --short --minutes 0.3 --clients 4 --json".split(' '));
+    let report = run_plan(&mut plan, binary());
+    for count in ["completed", "revisions", "resumed_watches", "locks"] {
+        assert!(report["etcd"][count].as_u64() > Some(0), "{report:#}");
+    }
+}
+
+#[test]
 fn backups_succeed_over_slow_links() {
     let mut plan = Command::new(env!("CARGO_BIN_EXE_norikv-chaos"));
     plan.args("transactions --delay-ms 5 --minutes 0.05 --clients 4 --json".split(' '));
