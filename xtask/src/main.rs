@@ -15,6 +15,7 @@ mod clients;
 mod cluster_clients;
 mod compat;
 mod component;
+mod etcd;
 mod guests;
 mod javascript;
 #[cfg(test)]
@@ -104,6 +105,14 @@ enum Command {
         #[arg(long, value_name = "FILE")]
         binary: Option<PathBuf>,
     },
+    /// Run etcd's own client tests, Kubernetes, Patroni and other applications against five nodes.
+    Etcd {
+        /// Only these scenarios; see xtask/etcd/acceptance.py.
+        scenarios: Vec<String>,
+        /// The norikv binary. By default it is built.
+        #[arg(long)]
+        binary: Option<PathBuf>,
+    },
     /// Check that a program written against a release still compiles.
     Compat(compat::Options),
     /// Run the checks that are too slow for every change: Miri, loom, cargo-fuzz, long simulations,
@@ -174,6 +183,7 @@ fn main() -> anyhow::Result<ExitCode> {
         } => mutants::run(&shell, &names, max, write.then_some(&page)),
         Command::Npm => javascript::build(&shell).map(|tarball| println!("{}", tarball.display())),
         Command::BenchClients { binary } => cluster_clients::benchmark(&shell, binary),
+        Command::Etcd { scenarios, binary } => etcd::run(&shell, binary, &scenarios),
         Command::Compat(options) => compat::run(&shell, &options),
         Command::Nightly(options) => return nightly::run(&shell, &options),
         Command::Component { name: Some(name) } => {

@@ -18,8 +18,8 @@ use crate::setup::{self, CHROMIUM, CURL, GIT, GRPCURL, KILL, Missing, NODE, PYTH
 use crate::steps::{Background, Skipped, Steps};
 use crate::suite::{self, Scope, Suite};
 use crate::{
-    clients, cluster_clients, compat, component, javascript, lint, manual, mutants, outside, page,
-    redis, reference, site, tools,
+    clients, cluster_clients, compat, component, etcd, javascript, lint, manual, mutants, outside,
+    page, redis, reference, site, tools,
 };
 
 /// Which checks run.
@@ -155,6 +155,17 @@ impl Run<'_> {
             .for_releases();
         self.add_client_steps(&mut steps);
         self.add_redis_steps(&mut steps);
+        steps
+            .add("etcd: sample of the comparison", || {
+                etcd::run(shell, None, &["sample"])
+            })
+            .needs(&[PYTHON]);
+        steps
+            .add("etcd: Kubernetes and Patroni", || {
+                etcd::run(shell, None, &["kubernetes-kill", "patroni-password"])
+            })
+            .needs(&[PYTHON, setup::OPENSSL])
+            .for_releases();
         steps.add("released", || released(shell)).needs(&[PYTHON]);
         steps
             .add(NPM_TESTS, || self.npm_package("test"))
@@ -166,7 +177,7 @@ impl Run<'_> {
         steps
             .add("commands of the manual", commands)
             .needs(&[CURL, GIT, KILL, NODE, PYTHON])
-            .uses(&[setup::PROMTOOL]);
+            .uses(&[setup::PROMTOOL, setup::ETCDCTL]);
         steps
             .add("references", || reference::run(shell, None, false))
             .needs(&[GIT]);

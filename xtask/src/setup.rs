@@ -52,6 +52,7 @@ pub(crate) const REDIS: Tool = tool(
     "redis-cli --version",
     Source::Apt("redis-tools"),
 );
+pub(crate) const ETCDCTL: Tool = tool("etcdctl", "etcdctl version", Source::Apt("etcd-client"));
 pub(crate) const VALKEY: Tool = tool(
     "valkey-server",
     "valkey-server --version | grep -E ' v=(9|[1-9][0-9])[.]'",

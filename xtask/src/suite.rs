@@ -24,8 +24,9 @@ use crate::steps::Skipped;
 use crate::tools;
 
 /// The tools that single tests need.
-pub(crate) const TOOLS: [Tool; 5] = [
+pub(crate) const TOOLS: [Tool; 6] = [
     setup::CURL,
+    setup::ETCDCTL,
     setup::OPENSSL,
     setup::PROMTOOL,
     setup::SCRIPT,

@@ -22,6 +22,7 @@ pub(super) const PAGES: &[Page] = &[
     operators::MONITORING,
     operators::SECURITY,
     operators::SPACE,
+    operators::ETCD,
     crates::CLIENT,
     crates::OTLP,
 ];

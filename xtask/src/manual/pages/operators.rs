@@ -133,3 +133,20 @@ pub(super) const SECURITY: Page = Page {
     ],
     prose: &[],
 };
+
+pub(super) const ETCD: Page = Page {
+    path: "docs/operate/etcd.md",
+    scene: &[ONE_NODE[0], ONE_NODE[1], "eventually norikv namespace list"],
+    notes: &[
+        ("--kubernetes", &[Then("said etcd-servers= etcd-keyfile=")]),
+        (
+            "etcdctl",
+            &[
+                Needs("etcdctl"),
+                With("10.0.0.1:7000", "$HTTP"),
+                Then("said OK"),
+            ],
+        ),
+    ],
+    ..Page::PLAIN
+};

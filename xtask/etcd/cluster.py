@@ -1,0 +1,158 @@
+"""Five nodes from `norikv init`, and their faults.
+
+All state is in the cluster's directory, so the acceptance scripts can run this file to create a namespace or to
+inject a fault:  cluster.py DIRECTORY fresh | FAULT NAMESPACE
+"""
+
+import contextlib
+import json
+import os
+import secrets
+import signal
+import socket
+import subprocess
+import sys
+import time
+import urllib.request
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+NODES = range(1, 6)
+
+
+class Cluster:
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
+        self.ca = directory / "authority/ca.crt"
+
+    @classmethod
+    def create(cls, directory: Path, norikv: Path) -> "Cluster":
+        # One client replaces this address with `localhost`, so no other loopback address will do.
+        addresses = [f"127.0.0.1:{port}" for port in free_ports(len(NODES))]
+        command = [norikv, "init", f"--nodes={','.join(addresses)}", f"--out={directory}"]
+        subprocess.run(command, check=True, stdout=subprocess.DEVNULL)
+        (directory / "norikv").symlink_to(norikv)
+        (directory / "addresses").write_text(json.dumps(addresses))
+        return cls(directory)
+
+    @property
+    def addresses(self) -> list[str]:
+        return json.loads((self.directory / "addresses").read_text())
+
+    @property
+    def urls(self) -> str:
+        return ",".join(f"https://{address}" for address in self.addresses)
+
+    def run(self, *words: object) -> str:
+        command = [self.directory / "norikv", f"--data-dir={self.directory}", *map(str, words)]
+        done = subprocess.run(command, capture_output=True, text=True, check=False)
+        if done.returncode != 0:
+            raise RuntimeError(f"norikv {words}: {done.stderr}")
+        return done.stdout
+
+    def start(self, node: int) -> None:
+        config = self.directory / f"node-{node}/norikv.toml"
+        process = subprocess.Popen(
+            [self.directory / "norikv", "start", f"--config={config}"],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            start_new_session=True,
+        )
+        (self.directory / f"pid-{node}").write_text(str(process.pid))
+
+    def signal(self, node: int, number: signal.Signals) -> None:
+        if self.is_running(node):
+            os.kill(int((self.directory / f"pid-{node}").read_text()), number)
+
+    def is_running(self, node: int) -> bool:
+        """The id may belong to another process by now, so this checks the command line."""
+        with contextlib.suppress(OSError):
+            pid = (self.directory / f"pid-{node}").read_text()
+            return str(self.directory) in Path(f"/proc/{pid}/cmdline").read_text()
+        return False
+
+    def restart(self, node: int, number: signal.Signals, seconds_down: float = 0) -> None:
+        self.signal(node, number)
+        wait_for(f"node {node} to exit", lambda: not self.is_running(node))
+        time.sleep(seconds_down)
+        self.start(node)
+        self.wait_until_ready(node)
+
+    def wait_until_ready(self, node: int) -> None:
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        url = f"http://{self.addresses[node - 1]}/readyz"
+        wait_for(f"node {node} to be ready", lambda: opener.open(url, timeout=5).status == 200)
+
+    def with_certificate(self) -> tuple[str, list[Path]]:
+        """Creates a namespace. Returns its name, and the CA, certificate and key of its client."""
+        name = f"test-{secrets.token_hex(4)}"
+        files = self.directory / name
+        self.run("namespace", "create", name, "--kubernetes", files)
+        return name, [files / "ca.crt", files / "client.crt", files / "client.key"]
+
+    def with_password(self) -> tuple[str, str]:
+        """Creates a namespace. Returns its name and a token."""
+        name = f"test-{secrets.token_hex(4)}"
+        self.run("namespace", "create", name)
+        return name, self.run("token", "create", name, "--scope=write", "--namespace", name).strip()
+
+    def group_of(self, namespace: str) -> dict[str, Any]:
+        def rows(*words: str) -> list[dict[str, Any]]:
+            return [json.loads(line) for line in self.run(*words, "--json").splitlines()]
+
+        group = next(row["group"] for row in rows("namespace", "list") if row["name"] == namespace)
+        return next(row for row in rows("shard", "list") if row["group"] == group)
+
+    def inject(self, fault: str, namespace: str) -> None:
+        group = self.group_of(namespace)
+        leader, voters = group["leader"], group["voters"]
+        print(f"fault: {fault}; node {leader} leads the voters {voters}", flush=True)
+        if fault == "kill":
+            self.restart(leader, signal.SIGKILL, seconds_down=10)
+        elif fault == "pause":
+            self.signal(leader, signal.SIGSTOP)
+            time.sleep(20)
+            self.signal(leader, signal.SIGCONT)
+        elif fault == "restart":
+            for node in NODES:
+                self.restart(node, signal.SIGTERM)
+        elif fault == "move":
+            # Two nodes are free at first. The third replica takes the place of one that has left.
+            free = [node for node in NODES if node not in voters]
+            for source in sorted(voters, key=lambda voter: voter != leader):
+                self.run("shard", "move-replica", group["group"], source, free.pop(0))
+                free.append(source)
+        else:
+            raise ValueError(f"there is no fault {fault}")
+
+
+def free_ports(count: int) -> list[int]:
+    """They lie below the ephemeral ports, so no connection takes one while its node is down."""
+    ports: set[int] = set()
+    while len(ports) < count:
+        port = 10_000 + secrets.randbelow(20_000)
+        with contextlib.suppress(OSError), socket.socket() as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
+            tcp.bind(("127.0.0.1", port))
+            udp.bind(("127.0.0.1", port))
+            ports.add(port)
+    return sorted(ports)
+
+
+def wait_for(what: str, condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + 120
+    while time.monotonic() < deadline:
+        with contextlib.suppress(OSError, RuntimeError):
+            if condition():
+                return
+        time.sleep(0.1)
+    raise TimeoutError(f"timed out waiting for {what}")
+
+
+if __name__ == "__main__":
+    cluster = Cluster(Path(sys.argv[1]))
+    if sys.argv[2] == "fresh":
+        print(cluster.urls, *cluster.with_certificate()[1])
+    else:
+        cluster.inject(*sys.argv[2:])
