@@ -95,7 +95,7 @@ def main() -> None:
                     failed.append(name)
         finally:
             for node in NODES:
-                cluster.signal(node, signal.SIGKILL)
+                cluster.send_signal(node, signal.SIGKILL)
             wait_for("the nodes to exit", lambda: not any(map(cluster.is_running, NODES)))
     if failed:
         sys.exit(f"failed: {', '.join(failed)}")

@@ -62,7 +62,7 @@ class Cluster:
         )
         (self.directory / f"pid-{node}").write_text(str(process.pid))
 
-    def signal(self, node: int, number: signal.Signals) -> None:
+    def send_signal(self, node: int, number: signal.Signals) -> None:
         if self.is_running(node):
             os.kill(int((self.directory / f"pid-{node}").read_text()), number)
 
@@ -74,7 +74,7 @@ class Cluster:
         return False
 
     def restart(self, node: int, number: signal.Signals, seconds_down: float = 0) -> None:
-        self.signal(node, number)
+        self.send_signal(node, number)
         wait_for(f"node {node} to exit", lambda: not self.is_running(node))
         time.sleep(seconds_down)
         self.start(node)
@@ -112,9 +112,9 @@ class Cluster:
         if fault == "kill":
             self.restart(leader, signal.SIGKILL, seconds_down=10)
         elif fault == "pause":
-            self.signal(leader, signal.SIGSTOP)
+            self.send_signal(leader, signal.SIGSTOP)
             time.sleep(20)
-            self.signal(leader, signal.SIGCONT)
+            self.send_signal(leader, signal.SIGCONT)
         elif fault == "restart":
             for node in NODES:
                 self.restart(node, signal.SIGTERM)
