@@ -47,7 +47,7 @@ impl JsonClient {
         );
         let _rejected_early = socket.write_all(&[head.as_bytes(), body].concat());
         let mut reader = BufReader::new(socket);
-        let head = reader.by_ref().lines().map(Result::unwrap);
+        let head = (&mut reader).lines().map(Result::unwrap);
         head.take_while(|line| !line.is_empty()).for_each(drop);
         Documents(reader)
     }
