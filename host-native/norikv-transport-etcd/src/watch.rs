@@ -11,6 +11,7 @@
 mod outgoing;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use axum::http::HeaderMap;
 use bytes::Bytes;
@@ -133,7 +134,7 @@ impl<S: Service> WatchStream<S> {
             None => self.intake = Intake::Ended,
             Some(Some(RequestUnion::CreateRequest(request))) => match self.create(&request) {
                 Ok(()) => self.intake = Intake::AwaitingCreated,
-                Err(cancel_reason) => self.outgoing.push(WatchResponse {
+                Err(cancel_reason) => self.outgoing.push(&WatchResponse {
                     created: true,
                     canceled: true,
                     cancel_reason,
@@ -208,7 +209,7 @@ impl<S: Service> WatchStream<S> {
                 );
                 self.intake = Intake::Open;
                 self.revision = self.revision.max(revision);
-                self.outgoing.push(WatchResponse {
+                self.outgoing.push(&WatchResponse {
                     created: true,
                     ..self.response(self.watchers[&watcher].0, revision)
                 });
@@ -231,7 +232,7 @@ impl<S: Service> WatchStream<S> {
                     None => Some(NO_WATCHER),
                 };
                 if let Some(client_id) = client_id {
-                    self.outgoing.push(self.response(client_id, revision));
+                    self.outgoing.push(&self.response(client_id, revision));
                 }
             }
             Notice::Compacted { watcher, oldest } => self.send_canceled(watcher, oldest),
@@ -240,16 +241,16 @@ impl<S: Service> WatchStream<S> {
     }
 
     /// Sends one response per revision, as etcd does to a watcher that keeps up.
-    fn send_events(&mut self, client_id: i64, events: &[EncodedEvent], is_fragment: bool) {
-        let mut revisions = events
-            .chunk_by(|one, next| one.revision == next.revision)
+    fn send_events(&mut self, client_id: i64, runs: &[Arc<[EncodedEvent]>], is_fragment: bool) {
+        let mut revisions = runs
+            .chunk_by(|one, next| one[0].revision == next[0].revision)
             .peekable();
-        while let Some(events) = revisions.next() {
+        while let Some(runs) = revisions.next() {
             let response = WatchResponse {
                 fragment: is_fragment && revisions.peek().is_none(),
-                ..self.response(client_id, events[0].revision)
+                ..self.response(client_id, runs[0][0].revision)
             };
-            self.outgoing.push_with_events(response, events);
+            self.outgoing.push_with_events(&response, runs);
         }
     }
 
@@ -257,7 +258,7 @@ impl<S: Service> WatchStream<S> {
     fn send_canceled(&mut self, watcher: WatcherId, oldest: Revision) {
         if let Some((client_id, _)) = self.watchers.remove(&watcher) {
             self.by_client_id.remove(&client_id);
-            self.outgoing.push(WatchResponse {
+            self.outgoing.push(&WatchResponse {
                 canceled: true,
                 compact_revision: signed(oldest),
                 ..self.response(client_id, self.revision)

@@ -27,6 +27,7 @@
 mod catch_up;
 mod delivery;
 mod index;
+mod page;
 mod progress;
 mod reader;
 mod stream;
@@ -252,6 +253,14 @@ impl<E: Clone> Feed<E> {
         self.watchers.len()
     }
 
+    /// The size of the incomplete revision that `stream` has read for itself.
+    #[must_use]
+    pub fn held_bytes(&self, stream: StreamId) -> u64 {
+        let stream = self.streams.get(&stream);
+        let reader = stream.and_then(|stream| stream.behind.get(&stream.last_reader));
+        reader.map_or(0, |id| self.watchers[id].held_bytes())
+    }
+
     /// When a failed read can be repeated, if that is after `now`.
     #[must_use]
     pub fn poll_timeout(&self, now: Mono) -> Option<Mono> {
@@ -298,7 +307,7 @@ impl<E: Clone> Feed<E> {
             watcher: id,
             revision,
         };
-        self.send(stream, created, 0);
+        self.send(stream, created);
         // A client that is far ahead has seen an import that was lost. It would wait for ever.
         if start < oldest || start.saturating_sub(revision) > FUTURE_MAX {
             return self.end_as_compacted(id, oldest.max(1));
@@ -310,7 +319,7 @@ impl<E: Clone> Feed<E> {
 
     fn end_as_compacted(&mut self, watcher: WatcherId, oldest: Revision) {
         let stream = self.watchers[&watcher].stream;
-        self.send(stream, Notice::Compacted { watcher, oldest }, 0);
+        self.send(stream, Notice::Compacted { watcher, oldest });
         self.cancel(watcher);
     }
 
@@ -323,13 +332,15 @@ impl<E: Clone> Feed<E> {
         }
     }
 
-    fn send(&mut self, stream: StreamId, notice: Notice<E>, event_bytes: u64) {
-        let bytes = event_bytes + limits::OVERHEAD_BYTES;
+    /// Sends a notice without events.
+    fn send(&mut self, stream: StreamId, notice: Notice<E>) {
+        let bytes = limits::OVERHEAD_BYTES;
         self.stream(stream).unsent_bytes += bytes;
         self.outputs.push_back(FeedOutput::Send {
             stream,
             notice,
             bytes,
+            is_shared: true,
         });
     }
 

@@ -61,25 +61,29 @@ pub(super) async fn run<S: Service>(
 impl State {
     fn distribute(&mut self) {
         while let Some(output) = self.feed.poll_output() {
-            let (stream, delivery) = match output {
+            let (stream, delivery, is_shared) = match output {
                 FeedOutput::Send {
                     stream,
                     notice,
                     bytes,
-                } => (stream, Delivery::Notice(notice, bytes)),
-                FeedOutput::Closed { stream, reason } => (stream, Delivery::Closed(reason)),
+                    is_shared,
+                } => (stream, Delivery::Notice(notice, bytes), is_shared),
+                FeedOutput::Closed { stream, reason } => (stream, Delivery::Closed(reason), true),
                 _ => unreachable!("the feed has no other outputs"),
             };
             // The stream may have ended since the feed queued the output.
             if let Some(outbox) = self.outboxes.get_mut(&stream) {
                 outbox.push(delivery);
+                if !is_shared {
+                    outbox.charge_now();
+                }
             }
         }
     }
 
     fn tick(&mut self, has_access_changed: bool) {
-        for outbox in self.outboxes.values_mut() {
-            outbox.tick();
+        for (stream, outbox) in &mut self.outboxes {
+            outbox.tick(self.feed.held_bytes(*stream));
             if has_access_changed {
                 outbox.note_access_changed();
             }

@@ -3,7 +3,7 @@
 //! Streams share the memory of an event, so one that keeps up costs next to nothing, and a large value with a
 //! thousand watchers must not count a thousand times. But a stream that falls behind keeps its events alive
 //! alone. So **a notice counts against its connection's budget once it has waited from one tick to the next.**
-//! If the node then runs out of memory for its clients, it closes the connections that hold the most.
+//! The events that a stream has read for itself count at once. If the node then runs out of memory for its clients, it closes the connections that hold the most.
 
 use norikv_frontend::{Budget, Charge};
 use tokio::sync::mpsc;
@@ -16,6 +16,8 @@ pub(super) struct Outbox {
     unsent_bytes: u64,
     /// The part of `unsent_bytes` that was already there at the last tick.
     older_bytes: u64,
+    /// The part of `older_bytes` that counts.
+    charged_bytes: u64,
     charge: Charge,
 }
 
@@ -26,6 +28,7 @@ impl Outbox {
             sender,
             unsent_bytes: 0,
             older_bytes: 0,
+            charged_bytes: 0,
             charge: budget.charge_answer(0),
         };
         (outbox, receiver)
@@ -39,9 +42,18 @@ impl Outbox {
         sent.expect("a subscription removes its outbox before it drops its receiver");
     }
 
-    pub(super) const fn note_sent(&mut self, bytes: u64) {
+    /// Counts all that is queued, without waiting for a tick.
+    pub(super) fn charge_now(&mut self) {
+        self.older_bytes = self.unsent_bytes;
+        self.set_charge(self.unsent_bytes, 0);
+    }
+
+    pub(super) fn note_sent(&mut self, bytes: u64) {
         self.unsent_bytes -= bytes;
         self.older_bytes = self.older_bytes.saturating_sub(bytes);
+        if self.charged_bytes > 0 {
+            self.set_charge(self.charged_bytes.saturating_sub(bytes), 0);
+        }
     }
 
     /// Tells an idle stream to check its token. Any other one does so before its next response.
@@ -51,9 +63,14 @@ impl Outbox {
         }
     }
 
-    pub(super) fn tick(&mut self) {
-        self.charge
-            .set(usize::try_from(self.older_bytes).unwrap_or(usize::MAX));
+    /// `held_bytes` is what the feed holds for this stream alone.
+    pub(super) fn tick(&mut self, held_bytes: u64) {
+        self.set_charge(self.older_bytes, held_bytes);
         self.older_bytes = self.unsent_bytes;
+    }
+
+    fn set_charge(&mut self, queued_bytes: u64, held_bytes: u64) {
+        self.charged_bytes = queued_bytes;
+        (self.charge).set(usize::try_from(queued_bytes + held_bytes).unwrap_or(usize::MAX));
     }
 }

@@ -1,8 +1,12 @@
-//! The encoded responses of a watch stream that its connection has not taken yet.
+//! The responses of a watch stream that its connection has not taken yet.
+//!
+//! Events stay in the form that all streams share until their frame is due. So the memory and the time of one
+//! frame are bounded, however large a revision is.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
-use bytes::{Bytes, BytesMut};
+use bytes::{Buf, Bytes};
 use prost::Message;
 
 use crate::feeds::EncodedEvent;
@@ -12,8 +16,17 @@ use crate::wire::{Format, responses};
 #[derive(Debug)]
 pub(super) struct Outgoing {
     format: Format,
-    /// For gRPC, pieces of messages, whose events are shared with other streams. For JSON, whole lines.
-    pieces: VecDeque<Bytes>,
+    pieces: VecDeque<Piece>,
+}
+
+#[derive(Debug)]
+enum Piece {
+    /// Bytes that are ready to be sent.
+    Text(Bytes),
+    /// The events of a run, from this index on.
+    Events(Arc<[EncodedEvent]>, usize),
+    /// The end of a JSON document.
+    End(Bytes),
 }
 
 impl Outgoing {
@@ -22,53 +35,117 @@ impl Outgoing {
         Self { format, pieces }
     }
 
-    pub(super) fn push(&mut self, response: WatchResponse) {
-        self.push_with_events(response, &[]);
+    pub(super) fn push(&mut self, response: &WatchResponse) {
+        let whole = responses::stream_item(self.format, response);
+        self.pieces.push_back(match self.format {
+            Format::Grpc => Piece::Text(whole),
+            Format::Json => Piece::End(whole),
+        });
     }
 
     pub(super) fn push_with_events(
         &mut self,
-        mut response: WatchResponse,
-        events: &[EncodedEvent],
+        response: &WatchResponse,
+        runs: &[Arc<[EncodedEvent]>],
     ) {
-        let fields = events.iter().map(|event| event.field.clone());
-        match self.format {
+        let start = match self.format {
             Format::Grpc => {
-                let event_bytes = events.iter().map(|event| event.field.len() as u64).sum();
-                (self.pieces).push_back(responses::start_of_message(&response, event_bytes));
-                self.pieces.extend(fields);
+                let events = runs.iter().flat_map(|run| run.iter());
+                responses::start_of_message(
+                    response,
+                    events.map(|event| event.field.len() as u64).sum(),
+                )
             }
             Format::Json => {
-                for field in fields {
-                    response.merge(field).expect("the feed has encoded it");
-                }
-                (self.pieces).push_back(responses::stream_item(Format::Json, &response));
+                let fields = responses::to_json(response);
+                let fields = fields
+                    .strip_suffix(b"}")
+                    .expect("it is an object with a header");
+                [br#"{"result":"#, fields, br#","events":["#]
+                    .concat()
+                    .into()
             }
+        };
+        self.pieces.push_back(Piece::Text(start));
+        (self.pieces).extend(runs.iter().map(|run| Piece::Events(Arc::clone(run), 0)));
+        if self.format == Format::Json {
+            self.pieces
+                .push_back(Piece::End(Bytes::from_static(b"]}}\n")));
         }
     }
 
     pub(super) fn pop_frame(&mut self) -> Option<Bytes> {
-        if self.format == Format::Json {
-            // Some clients take each chunk of the body for one document.
-            return self.pieces.pop_front();
+        self.pieces.front()?;
+        Some(match self.format {
+            Format::Grpc => self.grpc_frame(),
+            Format::Json => self.json_frame(),
+        })
+    }
+
+    /// A connection counts the frames that it holds, so a large event is given to it bit by bit.
+    fn grpc_frame(&mut self) -> Bytes {
+        let mut frame = Vec::new();
+        while let Some(piece) = self.pieces.pop_front() {
+            let mut bytes = match piece {
+                Piece::Text(bytes) | Piece::End(bytes) => bytes,
+                Piece::Events(run, index) => self.take_event(run, index),
+            };
+            let room = FRAME_BYTES - frame.len();
+            if bytes.len() <= room {
+                frame.extend_from_slice(&bytes);
+                continue;
+            }
+            if frame.is_empty() {
+                let first = bytes.split_to(room);
+                self.pieces.push_front(Piece::Text(bytes));
+                return first;
+            }
+            frame.extend_from_slice(&bytes[..room]);
+            bytes.advance(room);
+            self.pieces.push_front(Piece::Text(bytes));
+            break;
         }
-        // A connection counts the frames that it holds, so a large event is given to it bit by bit.
-        let first = self.pieces.front_mut()?;
-        if first.len() > FRAME_BYTES {
-            return Some(first.split_to(FRAME_BYTES));
+        frame.into()
+    }
+
+    /// Some clients take each chunk of the body for one document, so only a very large one is split.
+    fn json_frame(&mut self) -> Bytes {
+        let mut frame = Vec::new();
+        while let Some(piece) = self.pieces.pop_front() {
+            match piece {
+                Piece::Text(bytes) => frame.extend_from_slice(&bytes),
+                Piece::End(bytes) => {
+                    frame.extend_from_slice(&bytes);
+                    break;
+                }
+                Piece::Events(run, index) => {
+                    let holder = WatchResponse::decode(self.take_event(run, index));
+                    let holder = holder.expect("the feed has encoded it");
+                    frame.extend(responses::to_json(&holder.events[0]));
+                    if matches!(self.pieces.front(), Some(Piece::Events(..))) {
+                        frame.push(b',');
+                        if frame.len() >= JSON_FRAME_BYTES {
+                            break;
+                        }
+                    }
+                }
+            }
         }
-        let (mut count, mut bytes) = (0, 0);
-        while let Some(piece) = self
-            .pieces
-            .get(count)
-            .filter(|piece| bytes + piece.len() <= FRAME_BYTES)
-        {
-            (count, bytes) = (count + 1, bytes + piece.len());
+        frame.into()
+    }
+
+    /// Returns the event at `index`, and puts the rest of its run back.
+    fn take_event(&mut self, run: Arc<[EncodedEvent]>, index: usize) -> Bytes {
+        let field = run[index].field.clone();
+        if index + 1 < run.len() {
+            self.pieces.push_front(Piece::Events(run, index + 1));
         }
-        let mut frame = BytesMut::with_capacity(bytes);
-        frame.extend(self.pieces.drain(..count));
-        Some(frame.freeze())
+        field
     }
 }
 
 pub(super) const FRAME_BYTES: usize = 64 << 10;
+const JSON_FRAME_BYTES: usize = 1 << 20;
+
+#[cfg(test)]
+mod tests;

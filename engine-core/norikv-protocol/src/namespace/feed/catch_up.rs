@@ -4,6 +4,9 @@
 //! is congested, so a stalled client costs no reads. Admission control does not shed these reads, so a feed has
 //! only a few in flight, even when all clients of a failed node resume at once.
 //!
+//! A revision that spans many pages is collected in memory. While one stream does that, no other starts a read,
+//! or each would hold a copy. That takes a bounded number of reads, and does not depend on any client.
+//!
 //! **Invariant: a stream with a watcher that is behind is queued, reading, congested or about to retry.** The
 //! end of each of the last three queues it again.
 
@@ -24,6 +27,8 @@ pub(super) struct CatchUps {
     /// The streams whose last read has failed, by the time of their retry.
     failed: VecDeque<(Mono, StreamId)>,
     in_flight: usize,
+    /// The stream whose read in flight continues a large revision.
+    collector: Option<StreamId>,
 }
 
 impl CatchUps {
@@ -45,10 +50,13 @@ impl<E: Clone> Feed<E> {
                 self.catch_ups.enqueue(id, stream);
             }
         }
-        while self.catch_ups.in_flight < IN_FLIGHT_MAX {
+        while self.catch_ups.in_flight < IN_FLIGHT_MAX && self.catch_ups.collector.is_none() {
             let stream = self.catch_ups.queued.pop_front()?;
             if let Some(changes) = self.take_turn(now, stream) {
                 self.catch_ups.in_flight += 1;
+                if self.held_bytes(stream) > self.limits.page_bytes.into() {
+                    self.catch_ups.collector = Some(stream);
+                }
                 let read = Action::SerializableRead(Read::Changes(changes));
                 return Some((ReadId(Purpose::CatchUp(stream)), read));
             }
@@ -85,6 +93,7 @@ impl<E: Clone> Feed<E> {
         result: Result<Response, Failure>,
     ) {
         self.catch_ups.in_flight -= 1;
+        (self.catch_ups.collector).take_if(|collector| *collector == stream);
         let Some(state) = self.streams.get_mut(&stream) else {
             return;
         };
@@ -111,13 +120,13 @@ impl<E: Clone> Feed<E> {
         self.end_stream(stream, &reason);
     }
 
-    /// Lets a watcher finish its revision before other streams start theirs. Otherwise each of them would
-    /// hold a copy of a large revision at the same time.
+    /// Lets a watcher finish its revision before other streams start theirs.
     fn prefer_if_holding(&mut self, stream: StreamId, id: WatcherId) {
         let is_holding = (self.watchers.get(&id)).is_some_and(|watcher| watcher.held_bytes() > 0);
         let queued = &mut self.catch_ups.queued;
-        if is_holding && queued.back() == Some(&stream) {
-            queued.rotate_right(1);
+        if is_holding && let Some(index) = queued.iter().rposition(|other| *other == stream) {
+            queued.remove(index);
+            queued.push_front(stream);
         }
     }
 }

@@ -5,43 +5,11 @@ use alloc::vec::Vec;
 
 use norikv_types::Mono;
 
-use super::watcher::{Encoded, Phase};
-use super::{CloseReason, Feed, Notice, WatcherId};
+use super::page::{Page, Selection};
+use super::watcher::{Phase, Run};
+use super::{CloseReason, Feed, FeedOutput, Notice, WatcherId};
 use crate::Failure;
-use crate::namespace::{Event, Position, Rejection, Reply, Response, Revision};
-
-/// A page whose events are encoded when a watcher first needs them.
-struct Page<E> {
-    events: Vec<Event>,
-    /// For each event, its form without the previous version, and with it.
-    encoded: Vec<[Option<Encoded<E>>; 2]>,
-    next: Position,
-}
-
-impl<E: Clone> Page<E> {
-    fn new(events: Vec<Event>, next: Position) -> Self {
-        let encoded = events.iter().map(|_| [None, None]).collect();
-        Self {
-            events,
-            encoded,
-            next,
-        }
-    }
-
-    fn encoded(&mut self, nth: usize, with_previous: bool, encode: fn(&Event) -> E) -> Encoded<E> {
-        let event = &self.events[nth];
-        let form = self.encoded[nth][usize::from(with_previous)].get_or_insert_with(|| {
-            let previous = event.previous.clone().filter(|_| with_previous);
-            let event = Event::new(event.sequence, event.current.clone(), previous);
-            Encoded {
-                event: encode(&event),
-                revision: event.current.mod_revision,
-                bytes: event.bytes(),
-            }
-        });
-        form.clone()
-    }
-}
+use crate::namespace::{Event, Position, Rejection, Reply, Response, Revision, limits};
 
 impl<E: Clone> Feed<E> {
     pub(super) fn handle_poll(&mut self, now: Mono, result: Result<Response, Failure>) {
@@ -57,7 +25,7 @@ impl<E: Clone> Feed<E> {
         let reason = match result.map(|response| (response.revision, response.result)) {
             Ok((_, Ok(Reply::Changes { events, next }))) => {
                 assert!(next >= request.from, "the feed never goes back");
-                self.distribute(request.from, Page::new(events, next));
+                self.distribute(request.from, Page::new(events, next, true, self.encode));
                 return self.notify_progress(now);
             }
             Ok((revision, Err(Rejection::Compacted { oldest }))) => {
@@ -75,16 +43,17 @@ impl<E: Clone> Feed<E> {
     /// Hands the page that starts at `from` to the synced watchers.
     fn distribute(&mut self, from: Position, mut page: Page<E>) {
         // A watcher without a new event may hold a revision that this page completes.
-        let mut wanted = BTreeMap::from_iter(self.holding.iter().map(|id| (*id, Vec::new())));
+        let mut wanted =
+            BTreeMap::from_iter(self.holding.iter().map(|id| (*id, Selection::default())));
         for (nth, event) in page.events.iter().enumerate() {
             self.index.for_each_candidate(&event.current.key, |id| {
                 if self.watchers[&id].wants(event) {
-                    wanted.entry(id).or_default().push(nth);
+                    wanted.entry(id).or_default().add(nth, &page.events);
                 }
             });
         }
         // Decided before anything is sent. Watchers share the page's memory, so it may overfill a stream.
-        let is_congested = |id: &WatcherId, _: &mut Vec<usize>| {
+        let is_congested = |id: &WatcherId, _: &mut Selection| {
             self.streams[&self.watchers[id].stream].unsent_bytes >= self.limits.unsent_bytes
         };
         let congested = Vec::from_iter(wanted.extract_if(.., is_congested).map(|(id, _)| id));
@@ -119,22 +88,24 @@ impl<E: Clone> Feed<E> {
 
     /// Hands a page that it has read itself to a watcher.
     pub(super) fn deliver_own(&mut self, id: WatcherId, events: Vec<Event>, next: Position) {
-        let wanted = (0..events.len()).filter(|nth| self.watchers[&id].wants(&events[*nth]));
-        let wanted = wanted.collect();
-        self.deliver(id, &mut Page::new(events, next), wanted);
+        let mut wanted = Selection::default();
+        for nth in (0..events.len()).filter(|nth| self.watchers[&id].wants(&events[*nth])) {
+            wanted.add(nth, &events);
+        }
+        self.deliver(id, &mut Page::new(events, next, false, self.encode), wanted);
     }
 
     /// Moves a watcher to the end of `page`, in which it wants these `events`.
-    fn deliver(&mut self, id: WatcherId, page: &mut Page<E>, events: Vec<usize>) {
-        let (encode, limits) = (self.encode, self.limits);
+    fn deliver(&mut self, id: WatcherId, page: &mut Page<E>, events: Selection) {
+        let limits = self.limits;
         let watcher = self.watcher(id);
-        for nth in events {
-            watcher.hold(page.encoded(nth, watcher.watch.with_previous, encode));
+        for run in page.runs(events, watcher.watch.with_previous) {
+            watcher.hold(run);
         }
         watcher.advance_to(page.next);
         let complete = watcher.take_complete();
         let (next, held_bytes) = (watcher.next, watcher.held_bytes());
-        self.send_events(id, complete);
+        self.send_events(id, page, complete);
         if held_bytes > limits.held_bytes {
             // The client cannot get this revision, and lists the keys again.
             return self.end_as_compacted(id, next.revision + 1);
@@ -144,7 +115,7 @@ impl<E: Clone> Feed<E> {
 
     /// Sends whole revisions. Clients join fragments only if nothing comes between them, so even a watcher
     /// that allows them gets a revision only once it is complete.
-    fn send_events(&mut self, id: WatcherId, all: Vec<Encoded<E>>) {
+    fn send_events(&mut self, id: WatcherId, page: &mut Page<E>, all: Vec<Run<E>>) {
         let watcher = &self.watchers[&id];
         let (stream, revision) = (watcher.stream, watcher.next.completed());
         let bytes_max = if watcher.watch.allows_fragments {
@@ -153,11 +124,12 @@ impl<E: Clone> Feed<E> {
             u64::MAX
         };
         let mut rest = all.into_iter().peekable();
-        while let Some(first) = rest.next() {
-            let (mut events, mut bytes) = (Vec::from([first.event]), first.bytes);
-            while let Some(next) = rest.next_if(|next| bytes + next.bytes <= bytes_max) {
-                bytes += next.bytes;
-                events.push(next.event);
+        while rest.peek().is_some() {
+            let (mut events, mut size, mut bytes) = (Vec::new(), 0, limits::OVERHEAD_BYTES);
+            while let Some(run) = rest.next_if(|run| size == 0 || size + run.bytes <= bytes_max) {
+                size += run.bytes;
+                bytes += page.count(stream, &run);
+                events.push(run.events);
             }
             let notice = Notice::Events {
                 watcher: id,
@@ -165,7 +137,14 @@ impl<E: Clone> Feed<E> {
                 events,
                 is_fragment: rest.peek().is_some(),
             };
-            self.send(stream, notice, bytes);
+            self.stream(stream).unsent_bytes += bytes;
+            let is_shared = page.is_shared;
+            (self.outputs).push_back(FeedOutput::Send {
+                stream,
+                notice,
+                bytes,
+                is_shared,
+            });
         }
     }
 

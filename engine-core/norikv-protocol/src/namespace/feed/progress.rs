@@ -32,7 +32,7 @@ impl<E: Clone> Feed<E> {
         };
         for stream in Vec::from_iter(self.awaiting_progress.extract_if(.., is_ready)) {
             let watcher = None;
-            self.send(stream, Notice::Progress { watcher, revision }, 0);
+            self.send(stream, Notice::Progress { watcher, revision });
         }
     }
 
@@ -56,7 +56,7 @@ impl<E: Clone> Feed<E> {
         }
         let revision = position.completed();
         for (stream, watcher) in quiet {
-            self.send(stream, Notice::Progress { watcher, revision }, 0);
+            self.send(stream, Notice::Progress { watcher, revision });
         }
     }
 }

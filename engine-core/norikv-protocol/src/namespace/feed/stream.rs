@@ -1,6 +1,7 @@
 //! A stream, and what its client is sent.
 
 use alloc::collections::BTreeSet;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::WatcherId;
@@ -23,6 +24,8 @@ pub enum FeedOutput<E> {
         notice: Notice<E>,
         /// For [`note_sent`](super::Feed::note_sent).
         bytes: u64,
+        /// Whether other streams may refer to the same events. Otherwise it alone keeps them in memory.
+        is_shared: bool,
     },
     /// End a stream after its earlier notices. The feed has removed it.
     Closed {
@@ -50,8 +53,8 @@ pub enum Notice<E> {
         watcher: WatcherId,
         /// With these events, it has had all up to this revision.
         revision: Revision,
-        /// At least one event.
-        events: Vec<E>,
+        /// At least one run of events. Each has a single revision, and is shared with other watchers.
+        events: Vec<Arc<[E]>>,
         /// Whether the next notice of the stream continues this one.
         is_fragment: bool,
     },

@@ -121,7 +121,7 @@ impl Host {
     /// The events of each notice.
     fn events(&self, stream: StreamId) -> Vec<Vec<Position>> {
         let events = self.notices(stream).into_iter().filter_map(|it| match it {
-            Notice::Events { events, .. } => Some(events.clone()),
+            Notice::Events { events, .. } => Some(events.concat()),
             _ => None,
         });
         events.collect()
@@ -281,4 +281,56 @@ fn streams_that_catch_up_do_not_all_hold_a_large_revision_at_once() {
         holders_max = holders_max.max(holders.count());
     }
     assert_eq!((holders_max, host.pages_read), (1, 25));
+}
+
+#[test]
+fn concurrent_catch_ups_collect_a_large_revision_one_at_a_time() {
+    let mut host = Host::new();
+    host.write(9);
+    for stream in 0..5 {
+        let mut watch = Watch::new(KeyRange::ALL);
+        watch.start = Some(2);
+        host.feed.watch(stream, watch).unwrap();
+    }
+    let (mut in_flight, mut collectors_max) = (VecDeque::new(), 0);
+    loop {
+        in_flight.extend(core::iter::from_fn(|| host.feed.poll_read(host.now)));
+        match in_flight.pop_front() {
+            Some((read, Action::SerializableRead(Read::Changes(changes)))) => {
+                host.send_page(read, &changes);
+            }
+            Some((read, Action::Read(_))) => host.send_status(read),
+            Some(_) => {}
+            None => break,
+        }
+        let is_large = |stream: &u64| host.feed.held_bytes(*stream) > 4 * u64::from(EVENT_BYTES);
+        collectors_max = collectors_max.max((0..5).filter(is_large).count());
+    }
+    assert_eq!((collectors_max, host.pages_read), (1, 25));
+}
+
+#[test]
+fn watchers_share_a_run_and_it_counts_once_for_their_stream() {
+    let mut host = Host::new();
+    for _ in 0..100 {
+        host.watch(1, false);
+    }
+    (host.stalled, host.revision) = (Some((1, 0)), 2);
+    let item = KeyValue {
+        key: "k".into(),
+        value: vec![0; 100_000].into(),
+        mod_revision: 2,
+        version: 1,
+        ..KeyValue::default()
+    };
+    let events = (0..2).map(|sequence| Event::new(sequence, item.clone(), None));
+    host.history.extend(events);
+    host.run();
+    let (_, unsent) = host.stalled.unwrap();
+    assert!((200_000..210_000).contains(&unsent), "{unsent}");
+    let Some(Notice::Events { events, .. }) = host.notices(1).pop() else {
+        panic!("the last notice has events");
+    };
+    let references = Vec::from_iter(events.iter().map(alloc::sync::Arc::strong_count));
+    assert_eq!(references, [100]);
 }

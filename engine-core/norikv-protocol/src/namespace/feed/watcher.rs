@@ -1,5 +1,6 @@
 //! One watcher: what it wants, and how far it is.
 
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::StreamId;
@@ -41,7 +42,7 @@ pub(super) struct Watcher<E> {
     /// Whether it was created or had an event since the last round of progress notices.
     pub(super) was_active: bool,
     /// The events of the revision of `next`.
-    held: Vec<Encoded<E>>,
+    held: Vec<Run<E>>,
     held_bytes: u64,
 }
 
@@ -55,10 +56,11 @@ pub(super) enum Phase {
     Synced,
 }
 
-/// An event in the host's form.
+/// Consecutive events of one revision, in the host's form. A watcher of a large revision refers to a few runs,
+/// not to each event.
 #[derive(Debug, Clone)]
-pub(super) struct Encoded<E> {
-    pub(super) event: E,
+pub(super) struct Run<E> {
+    pub(super) events: Arc<[E]>,
     pub(super) revision: Revision,
     pub(super) bytes: u64,
 }
@@ -111,16 +113,16 @@ impl<E> Watcher<E> {
         self.next = self.next.max(position);
     }
 
-    pub(super) fn hold(&mut self, event: Encoded<E>) {
-        self.held_bytes += event.bytes;
-        self.held.push(event);
+    pub(super) fn hold(&mut self, run: Run<E>) {
+        self.held_bytes += run.bytes;
+        self.held.push(run);
     }
 
     /// Removes the held events of all revisions that it has passed.
-    pub(super) fn take_complete(&mut self) -> Vec<Encoded<E>> {
-        let count = (self.held).partition_point(|event| event.revision < self.next.revision);
+    pub(super) fn take_complete(&mut self) -> Vec<Run<E>> {
+        let count = (self.held).partition_point(|run| run.revision < self.next.revision);
         let complete = Vec::from_iter(self.held.drain(..count));
-        self.held_bytes -= complete.iter().map(|event| event.bytes).sum::<u64>();
+        self.held_bytes -= complete.iter().map(|run| run.bytes).sum::<u64>();
         self.was_active |= count > 0;
         if self.held.is_empty() {
             self.held = Vec::new();

@@ -124,7 +124,7 @@ impl Subscriber {
                 revision,
                 events,
                 ..
-            } if *watcher == id => self.advance(cluster, name, *revision, events),
+            } if *watcher == id => self.advance(cluster, name, *revision, &events.concat()),
             &Notice::Progress { watcher, revision } if watcher.is_none_or(|it| it == id) => {
                 if attachment.start.is_some_and(|start| revision < start) {
                     return Err(format!("{attachment:?} is told of progress to {revision}"));
