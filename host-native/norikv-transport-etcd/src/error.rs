@@ -37,6 +37,9 @@ impl Error {
     );
     pub(crate) const NO_LEADER: Self = Self::etcd(Code::Unavailable, "etcdserver: no leader");
     pub(crate) const STOPPED: Self = Self::etcd(Code::Unavailable, "etcdserver: server stopped");
+    /// This node cannot reach the namespace, and nothing was written. With this text, which is gRPC's own,
+    /// etcd's Go client repeats even a write at its next endpoint. It would give up after `NO_LEADER`.
+    const UNREACHABLE: Self = Self::etcd(Code::Unavailable, "there is no connection available");
     const TIMED_OUT: Self = Self::etcd(Code::Unavailable, "etcdserver: request timed out");
     const TOO_MANY_REQUESTS: Self =
         Self::etcd(Code::ResourceExhausted, "etcdserver: too many requests");
@@ -140,11 +143,11 @@ impl Error {
 impl From<Failure> for Error {
     fn from(failure: Failure) -> Self {
         match failure.kind {
-            // A client takes any other error, `no leader` included, to mean that nothing was written.
+            // A client takes any other error to mean that nothing was written.
             _ if failure.applied != Applied::No => Self::TIMED_OUT,
             _ if failure.needs_upgrade => Self::own(Code::FailedPrecondition, failure.message),
             ErrorKind::TimedOut => Self::TIMED_OUT,
-            ErrorKind::NoLeader | ErrorKind::NotLeader => Self::NO_LEADER,
+            ErrorKind::NoLeader | ErrorKind::NotLeader => Self::UNREACHABLE,
             ErrorKind::Overloaded => Self::TOO_MANY_REQUESTS,
             ErrorKind::NoSpace => Self::NO_SPACE,
             ErrorKind::TooLarge => Self::TOO_LARGE,
