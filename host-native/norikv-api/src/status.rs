@@ -120,9 +120,9 @@ pub struct ReportBody {
     /// When the first of its certificates ends, in seconds since 1970.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub certificate_ends_at: Option<i64>,
-    /// Whether it has the CA of client certificates; absent if it does not.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub has_clients_ca: bool,
+    /// A hash of each CA whose client certificates it accepts.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub client_authorities: Vec<String>,
     /// Damage in its tables that is not repaired yet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub damage: Option<String>,
@@ -256,7 +256,7 @@ impl From<ClusterBody> for ReportBody {
             directories: Vec::new(),
             disk_stall_ms: None,
             certificate_ends_at: None,
-            has_clients_ca: false,
+            client_authorities: Vec::new(),
             resources: None,
             damage: None,
             repairs: Vec::new(),

@@ -399,8 +399,8 @@ impl<S: Service> Service for Guarded<S> {
         self.service.certificate_ends_at()
     }
 
-    fn has_clients_ca(&self) -> bool {
-        self.service.has_clients_ca()
+    fn client_authorities(&self) -> Vec<String> {
+        self.service.client_authorities()
     }
 
     fn names(&self) -> &[String] {

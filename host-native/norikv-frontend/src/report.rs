@@ -17,7 +17,7 @@ pub async fn report<S: Service>(service: &S, status: &NodeStatus) -> ReportBody 
     });
     body.disk = service.disk().await;
     body.certificate_ends_at = service.certificate_ends_at();
-    body.has_clients_ca = service.has_clients_ca();
+    body.client_authorities = service.client_authorities();
     let directories = service.directories().into_iter();
     body.directories = directories.map(|id| format!("{id:016x}")).collect();
     let ahead = status

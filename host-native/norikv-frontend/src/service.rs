@@ -131,9 +131,9 @@ pub trait Service: Send + Sync + 'static {
         None
     }
 
-    /// Whether the node verifies client certificates; false by default.
-    fn has_clients_ca(&self) -> bool {
-        false
+    /// A hash of each CA whose client certificates the node accepts; none by default.
+    fn client_authorities(&self) -> Vec<String> {
+        Vec::new()
     }
 
     /// The leaders whose answers the node has lately awaited in vain; none by default.

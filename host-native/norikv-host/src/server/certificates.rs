@@ -5,7 +5,6 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -15,26 +14,28 @@ use norikv_transport_quic::{Credentials, TrustedClients};
 use tokio::sync::watch;
 use x509_parser::pem::Pem;
 
+use crate::folders;
+
 struct ClientTls {
     config: rustls::ServerConfig,
-    has_clients_ca: bool,
+    client_authorities: Vec<String>,
 }
 
 /// Returns the certificates for clients: the node's own, and [`CERTIFICATE_FILE`] if it exists. Also
 /// starts a task that reloads the client and peer certificates when their files change. That task keeps
-/// `has_clients_ca` up to date.
+/// `client_authorities` up to date.
 ///
 /// # Errors
 /// When a file cannot be read or its certificate is unusable.
 pub(super) fn keep_current(
     folder: PathBuf,
     node: RuntimeHandle,
-    has_clients_ca: Arc<AtomicBool>,
+    client_authorities: watch::Sender<Vec<String>>,
 ) -> Result<Certificate> {
     let mut in_use = read_files(&folder);
     let own = Credentials::load_from(&folder)?;
     let first = for_clients(&folder, &own)?;
-    has_clients_ca.store(first.has_clients_ca, Ordering::Relaxed);
+    client_authorities.send_replace(first.client_authorities);
     let (sender, certificate) = watch::channel(Arc::new(first.config));
     // The files may have changed while the node recovered its store.
     node.renew(&own)?;
@@ -57,7 +58,7 @@ pub(super) fn keep_current(
             match renew(&folder, &node) {
                 Ok(renewed) => {
                     in_use = files;
-                    has_clients_ca.store(renewed.has_clients_ca, Ordering::Relaxed);
+                    client_authorities.send_replace(renewed.client_authorities);
                     sender.send_replace(Arc::new(renewed.config));
                     tracing::info!(folder = %folder.display(), "certificates renewed");
                 }
@@ -96,7 +97,7 @@ fn for_clients(folder: &Path, own: &Credentials) -> Result<ClientTls> {
     Ok(ClientTls {
         config: config
             .with_context(|| format!("the client-facing certificate in {}", folder.display()))?,
-        has_clients_ca: trusted.is_some(),
+        client_authorities: folders::fingerprints(&folder.join(TrustedClients::FILE)),
     })
 }
 

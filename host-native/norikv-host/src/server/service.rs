@@ -43,8 +43,8 @@ pub(super) struct Node {
     pub(super) traffic: Traffic,
     /// When the first of the certificates in use ends, in seconds since 1970; 0 if that is unknown.
     pub(super) certificate_ends_at: AtomicI64,
-    /// Whether the certificates in use include the clients' CA.
-    pub(super) has_clients_ca: Arc<AtomicBool>,
+    /// The fingerprints of the clients' CAs that are in use.
+    pub(super) client_authorities: watch::Sender<Vec<String>>,
 }
 
 impl Node {
@@ -73,7 +73,7 @@ impl Node {
             key_count: watch::Sender::default(),
             traffic: Traffic::new(runtime.handle().clone(), file.groups)?,
             certificate_ends_at: AtomicI64::new(0),
-            has_clients_ca: Arc::default(),
+            client_authorities: watch::Sender::default(),
         })
     }
 
@@ -302,8 +302,8 @@ impl Service for Node {
         Some(self.certificate_ends_at.load(Ordering::Relaxed)).filter(|end| *end != 0)
     }
 
-    fn has_clients_ca(&self) -> bool {
-        self.has_clients_ca.load(Ordering::Relaxed)
+    fn client_authorities(&self) -> Vec<String> {
+        self.client_authorities.borrow().clone()
     }
 
     fn unanswering_leaders(&self) -> Vec<NodeId> {

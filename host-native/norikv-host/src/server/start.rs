@@ -148,9 +148,9 @@ impl Start {
             Connections::new(limits, handle.metrics()).context("counting connections")?;
         let service = Node::new(&file, folder, &runtime, resources, telemetry.clone())?;
         let service = Arc::new(service);
-        let has_clients_ca = Arc::clone(&service.has_clients_ca);
+        let client_authorities = service.client_authorities.clone();
         let certificate =
-            certificates::keep_current(folder.join("tls"), handle.clone(), has_clients_ca)?;
+            certificates::keep_current(folder.join("tls"), handle.clone(), client_authorities)?;
         let connections = connections.with_tls(certificate.clone());
         let connections_max = limits.connections_max();
         let mut tasks = JoinSet::new();

@@ -74,8 +74,9 @@ pub(super) fn issue_for_client(authority: &Path, token_name: &str, directory: &P
         "{} is not empty; choose a new directory",
         directory.display()
     );
+    let client_authority = load_or_create_client_authority(authority)?;
     fs::create_dir_all(directory).with_context(|| format!("creating {}", directory.display()))?;
-    load_or_create_client_authority(authority)?.issue_into(token_name, directory)?;
+    client_authority.issue_into(token_name, directory)?;
     let copy = directory.join(Authority::CERTIFICATE_FILE);
     fs::write(&copy, cluster_ca).with_context(|| format!("writing {}", copy.display()))
 }
@@ -86,6 +87,13 @@ fn load_or_create_client_authority(authority: &Path) -> Result<ClientAuthority> 
     if directory.exists() {
         return Ok(ClientAuthority::load(&directory)?);
     }
+    // A second CA would lock the clients of the first one out.
+    ensure!(
+        authority.join(Authority::KEY_FILE).exists()
+            && !authority.ends_with(ClientAuthority::DIRECTORY),
+        "{} is not the cluster's CA directory, which `norikv init` names `authority`",
+        authority.display()
+    );
     let created = ClientAuthority::create(config::draw()?)?;
     created.save(&directory)?;
     output::note(format!(

@@ -9,6 +9,7 @@ use norikv_api::HostPort;
 use norikv_host::config::{Advertise, Begin, FILE_NAME, FoundingAccess};
 use norikv_host::folders::{self, Issuing, Site};
 use norikv_placement::Scope;
+use norikv_transport_quic::{ClientAuthority, TrustedClients};
 
 use crate::cli::Init;
 use crate::{output, shell, token};
@@ -38,10 +39,12 @@ pub(super) fn run(args: &Init, begin: Option<Begin>) -> Result<ExitCode> {
     let (token, founding) = token::draw("operator".to_owned(), Scope::Admin)?;
     token::write(&out.join(token::FILE_NAME), &token)?;
     let access = FoundingAccess::closed(founding);
-    folders::make(out, &sites, *groups, Some(&access), begin, issuing).inspect_err(|_| {
-        // The folder was created above, and would be in the way of the corrected command.
-        let _stays = std::fs::remove_dir_all(out);
-    })?;
+    let made = folders::make(out, &sites, *groups, Some(&access), begin, issuing);
+    made.and_then(|()| keep_client_authority(args))
+        .inspect_err(|_| {
+            // The folder was created above, and would be in the way of the corrected command.
+            let _stays = std::fs::remove_dir_all(out);
+        })?;
     let mut table = output::table(["MACHINE", "DIRECTORY", "START COMMAND"]);
     for (number, node) in (1..).zip(nodes) {
         table.add_row([
@@ -62,6 +65,29 @@ pub(super) fn run(args: &Init, begin: Option<Begin>) -> Result<ExitCode> {
         ))?;
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Uses the clients' CA of `--authority`, if it has one, so that existing client certificates stay valid.
+fn keep_client_authority(args: &Init) -> Result<()> {
+    let source =
+        (args.authority.as_ref()).map(|authority| authority.join(ClientAuthority::DIRECTORY));
+    let Some(source) = source.filter(|source| source.exists()) else {
+        return Ok(());
+    };
+    let clients = ClientAuthority::load(&source)?;
+    let target = args
+        .out
+        .join(folders::AUTHORITY)
+        .join(ClientAuthority::DIRECTORY);
+    std::fs::remove_dir_all(&target)?;
+    clients.save(&target)?;
+    for (node, _) in (1..).zip(&args.nodes) {
+        let path = folders::of_node(&args.out, node)
+            .join("tls")
+            .join(TrustedClients::FILE);
+        std::fs::write(path, clients.certificates())?;
+    }
+    Ok(())
 }
 
 /// Chooses a node's addresses. A node given by IP address listens on that address. A node given by

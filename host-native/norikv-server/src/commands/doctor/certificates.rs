@@ -46,11 +46,15 @@ pub(super) fn check_clients_ca(reports: &[ReportBody], data_dir: &Path) -> Vec<F
     let source = Path::new(AUTHORITY)
         .join(ClientAuthority::DIRECTORY)
         .join(Authority::CERTIFICATE_FILE);
-    let is_in_use =
-        data_dir.join(&source).exists() || reports.iter().any(|report| report.has_clients_ca);
-    let lacking = reports
+    // Without the operator's directory, any CA will do.
+    let expected = norikv_host::folders::fingerprints(&data_dir.join(&source));
+    let is_in_use = reports
         .iter()
-        .filter(|report| is_in_use && !report.has_clients_ca);
+        .any(|report| !report.client_authorities.is_empty());
+    let lacking = reports.iter().filter(|report| match expected.first() {
+        Some(expected) => !report.client_authorities.contains(expected),
+        None => is_in_use && report.client_authorities.is_empty(),
+    });
     let finding = |report: &ReportBody| {
         Finding::problem(
             "certificates",

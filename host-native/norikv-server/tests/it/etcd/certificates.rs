@@ -52,6 +52,21 @@ fn certificate_selects_only_a_namespace_token_until_that_is_revoked() {
     );
     assert!(scene.run(&watch).contains("permission denied"));
     scene.refuses(&format!("{prod} get k"), "permission denied");
+
+    scene.run(
+        "norikv namespace drop prod --yes; norikv namespace create prod --kubernetes successor",
+    );
+    scene.run(&format!("{} put k v", etcdctl(1, "successor")));
+    scene.refuses(&format!("{prod} get k"), "permission denied");
+    for wrong in ["cluster/node-1/tls", "cluster/authority/clients"] {
+        let issue = format!("norikv cert client {wrong} new --name app");
+        scene.refuses(&issue, "is not the cluster's CA directory");
+    }
+    scene.run(
+        "norikv init --nodes 10.0.0.1:7000 --out restored --authority cluster/authority; \
+         cmp cluster/node-1/tls/clients-ca.crt restored/node-1/tls/clients-ca.crt; \
+         cmp cluster/authority/clients/ca.key restored/authority/clients/ca.key",
+    );
 }
 
 #[test]
@@ -84,4 +99,32 @@ fn joining_node_gets_the_clients_ca_and_doctor_names_one_without_it() {
         (!lacks_it().contains("node 2")).then_some(())
     });
     scene.run(&put);
+
+    scene.run(
+        "norikv init --nodes 10.0.0.9:7000 --out other; cp other/node-1/tls/clients-ca.crt 2/tls",
+    );
+    wait_for("the finding for another CA", || {
+        lacks_it().contains("node 2").then_some(())
+    });
+}
+
+#[test]
+#[ignore = "needs etcdctl"]
+fn clients_of_a_removed_node_fail_over() {
+    let mut scene = Scene::new(4);
+    scene.found("--host 10.0.0.2");
+    scene.run("until norikv namespace list; do sleep 0.1; done; norikv namespace create prod --kubernetes prod");
+    scene.run("norikv cluster invite --out invitation --host 10.0.0.2");
+    scene.start(
+        2,
+        "--join invitation --data-dir 2 --quic 10.0.0.2:7000 --http 10.0.0.2:7000",
+    );
+    scene.wait_until_ready(2);
+    scene.run("norikv cluster set replicas 1; norikv cluster remove 2");
+    let removed = etcdctl(2, "prod");
+    scene.run(&format!("while {removed} put k v; do sleep 0.1; done"));
+    let both = removed.replace("10.0.0.2:7000", "10.0.0.2:7000,https://10.0.0.1:7000");
+    scene.run(&format!(
+        "for _ in $(seq 12); do {both} put k v || exit 1; done"
+    ));
 }
