@@ -32,6 +32,10 @@ class Acceptance:
     def integration(self) -> bool:
         return self.run("integration", [], {"TEST_FRESH": self.hook("fresh"), "TEST_JOBS": 2})
 
+    def migration(self) -> bool:
+        program = str(Path(__file__).with_name("migration.py").resolve())
+        return self.run(program, [str(self.cluster.directory)], {"PYTHONPATH": self.scripts})
+
     def apps_on_dev(self) -> bool:
         directory = self.cluster.directory
         command = [directory / "norikv", f"--data-dir={directory / 'dev'}", "dev"]
@@ -61,6 +65,7 @@ def scenarios(test: Acceptance) -> dict[str, Callable[[], bool]]:
         "sample": partial(test.with_certificate, "compare", "500"),
         "compare": partial(test.with_certificate, "compare", "50000", "2"),
         "integration": test.integration,
+        "migration": test.migration,
         "apps-certificate": partial(test.with_certificate, "apps"),
         "apps-password": partial(test.with_password, "apps"),
         "apps-dev": test.apps_on_dev,

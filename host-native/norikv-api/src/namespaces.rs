@@ -1,9 +1,13 @@
 //! JSON bodies for the administration of namespaces.
 
+mod contents;
+
 pub use norikv_protocol::namespace::Name;
 use norikv_protocol::namespace::{Revision, Settings, Status};
 use norikv_types::GroupId;
 use serde::{Deserialize, Serialize};
+
+pub use self::contents::{InventoryBody, KeyValueBody, KeysBody, KeysQuery, LeaseBody};
 
 /// The response to `GET /admin/namespaces`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -25,8 +29,12 @@ pub struct NamespaceBody {
     pub id: u64,
     /// The Raft group that holds it.
     pub group: u32,
+    /// The leader of that group, if the responding node knows it.
+    pub leader: Option<u64>,
     /// False while it is being imported.
     pub open: bool,
+    /// The revision at which it was opened, or at which a recovery broke its history.
+    pub first_revision: u64,
     /// Its current revision.
     pub revision: u64,
     /// The number of keys.
@@ -48,13 +56,49 @@ pub struct NamespaceBody {
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 #[non_exhaustive]
 pub enum NamespaceChangeBody {
-    /// Creates an empty namespace.
+    /// Creates an empty namespace. It replaces one whose import is incomplete.
     Create {
         /// Its name.
         name: Name,
         /// Its limits.
         #[serde(default)]
         settings: SettingsBody,
+        /// Whether it accepts `load`, and rejects clients until `open`.
+        #[serde(default)]
+        loading: bool,
+    },
+    /// Changes the limits of a namespace.
+    Configure {
+        /// Its name.
+        name: Name,
+        /// The limits to change.
+        settings: SettingsBody,
+    },
+    /// Adds imported leases and keys to a namespace that is loading.
+    Load {
+        /// Its name.
+        name: Name,
+        /// The [`id`](ChangedBody::id) that `create` has returned.
+        id: u64,
+        /// How many loads came before this one. A repetition changes nothing.
+        number: u64,
+        /// Leases. A lease must not come after its keys.
+        #[serde(default)]
+        leases: Vec<LeaseBody>,
+        /// Keys, which keep their revisions and versions.
+        #[serde(default)]
+        keys: Vec<KeyValueBody>,
+    },
+    /// Ends an import. The namespace starts above every imported revision, and without history.
+    Open {
+        /// Its name.
+        name: Name,
+        /// As in `Load`.
+        id: u64,
+        /// How many loads there were.
+        loads: u64,
+        /// The revision of the source.
+        revision: u64,
     },
     /// Revokes the tokens of a namespace, and deletes it.
     Drop {
@@ -62,7 +106,19 @@ pub enum NamespaceChangeBody {
         name: Name,
         /// Its [`id`](NamespaceBody::id), so that a delayed request cannot delete a successor.
         id: u64,
+        /// Leaves its tokens valid, for a successor with the same name.
+        #[serde(default)]
+        keep_tokens: bool,
     },
+}
+
+/// The response to `POST /admin/namespaces`.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ChangedBody {
+    /// The [`id`](NamespaceBody::id) of a namespace that was created.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub id: Option<u64>,
 }
 
 /// The limits of a namespace. An absent one keeps its value, or its default.
@@ -86,7 +142,9 @@ impl NamespaceBody {
             name,
             id: status.id.0,
             group: group.0,
+            leader: None,
             open: status.is_open,
+            first_revision: status.first_revision,
             revision,
             keys: status.keys,
             leases: status.leases,
@@ -99,6 +157,24 @@ impl NamespaceBody {
 }
 
 impl SettingsBody {
+    /// Sets both limits.
+    #[must_use]
+    pub const fn new(quota_bytes: u64, retention_ms: u64) -> Self {
+        Self {
+            quota_bytes: Some(quota_bytes),
+            retention_ms: Some(retention_ms),
+        }
+    }
+
+    /// These limits, and those of `other` where they are absent.
+    #[must_use]
+    pub fn or(self, other: Self) -> Self {
+        Self {
+            quota_bytes: self.quota_bytes.or(other.quota_bytes),
+            retention_ms: self.retention_ms.or(other.retention_ms),
+        }
+    }
+
     /// `settings` with the limits that are present here.
     #[must_use]
     pub fn over(self, mut settings: Settings) -> Settings {

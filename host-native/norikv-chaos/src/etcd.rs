@@ -121,7 +121,11 @@ async fn create_namespaces(endpoints: &[String]) -> Result<()> {
         // The check needs the whole history.
         settings.retention_ms = Some(u64::from(u32::MAX));
         let name = name.parse()?;
-        let change = NamespaceChangeBody::Create { name, settings };
+        let change = NamespaceChangeBody::Create {
+            name,
+            settings,
+            loading: false,
+        };
         (client.change_namespace(&change).await).context("creating a namespace")?;
     }
     Ok(())

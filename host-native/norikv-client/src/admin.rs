@@ -180,9 +180,10 @@ impl Client {
             Ok(body) => body.unwrap_or_default().into(),
             Err(why) => unreachable!("numbers are always JSON: {why}"),
         };
+        let separator = if path.contains('?') { '&' } else { '?' };
         let call = Call {
             method,
-            path_and_query: format!("{path}?timeout_ms={timeout_ms}"),
+            path_and_query: format!("{path}{separator}timeout_ms={timeout_ms}"),
             idempotency_key: None,
             headers: Vec::new(),
             body,

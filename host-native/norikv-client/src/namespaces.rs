@@ -1,8 +1,10 @@
-//! Administers namespaces. Their keys are reachable only through etcd's API.
+//! Administers namespaces, and copies their contents. Applications use etcd's API instead.
 
 use hyper::Method;
-use norikv_api::namespaces::{NamespaceChangeBody, NamespacesBody};
-use serde::de::IgnoredAny;
+use norikv_api::namespaces::{
+    ChangedBody, InventoryBody, KeysBody, KeysQuery, Name, NamespaceChangeBody, NamespacesBody,
+};
+use norikv_api::path;
 
 use crate::{Client, Error};
 
@@ -15,14 +17,43 @@ impl Client {
         self.admin(Method::GET, PATH, None::<&()>).await
     }
 
-    /// Creates or drops a namespace.
+    /// Creates, configures, loads or drops a namespace.
     ///
     /// # Errors
     /// See [`Error`]; `precondition_failed` if a namespace to create exists, even if that is the effect of
     /// an attempt whose response was lost.
-    pub async fn change_namespace(&self, change: &NamespaceChangeBody) -> Result<(), Error> {
-        let changed = self.admin::<IgnoredAny>(Method::POST, PATH, Some(change));
-        changed.await.map(drop)
+    pub async fn change_namespace(
+        &self,
+        change: &NamespaceChangeBody,
+    ) -> Result<ChangedBody, Error> {
+        self.admin(Method::POST, PATH, Some(change)).await
+    }
+
+    /// The current revision of a namespace, and all but its keys.
+    ///
+    /// # Errors
+    /// See [`Error`]; `not_found`, or `precondition_failed` while it is being imported.
+    pub async fn namespace_inventory(&self, name: &Name) -> Result<InventoryBody, Error> {
+        let target = format!("{PATH}/{name}");
+        self.admin(Method::GET, &target, None::<&()>).await
+    }
+
+    /// One page of the keys of a namespace.
+    ///
+    /// # Errors
+    /// As [`namespace_inventory`](Self::namespace_inventory); `precondition_failed` also if the revision is
+    /// no longer stored.
+    pub async fn namespace_keys(&self, name: &Name, query: &KeysQuery) -> Result<KeysBody, Error> {
+        let mut target = format!(
+            "{PATH}/{name}/keys?revision={}&changed_after={}&keys_only={}",
+            query.revision, query.changed_after, query.keys_only
+        );
+        for (parameter, key) in [("&from=", &query.from), ("&to=", &query.to)] {
+            if let Some(key) = key {
+                target.extend([parameter, &path::encode(key)]);
+            }
+        }
+        self.admin(Method::GET, &target, None::<&()>).await
     }
 }
 

@@ -36,7 +36,7 @@ use keys::{DEL_HELP, GET_HELP, SCAN_HELP, TTL_HELP, TXN_HELP};
 pub(crate) use keys::{Del, Existing, Freshness, Get, Put, Range, Scan, Txn, Watch};
 use lock::LOCK_HELP;
 pub(crate) use lock::Lock;
-pub(crate) use namespace::{CreateNamespace, Namespace};
+pub(crate) use namespace::{CreateNamespace, EtcdLogin, ImportNamespace, Namespace};
 pub(crate) use recover_token::RecoverToken;
 pub(crate) use script::Script;
 pub(crate) use sim::{Sim, SimWorld};
@@ -229,7 +229,7 @@ Exit code 3: the listed lines were rejected; all others were imported.")]
     /// Create, list and revoke access tokens for clients.
     #[command(subcommand)]
     Token(Token),
-    /// Create, list and drop namespaces. Each serves etcd's API, like one etcd cluster.
+    /// Create, import and administer namespaces. Each serves etcd's API, like one etcd cluster.
     #[command(subcommand)]
     Namespace(Namespace),
     /// List the Raft groups, and move their replicas and leaders.

@@ -13,6 +13,7 @@ mod import;
 mod invitation;
 mod key_syntax;
 mod log;
+mod namespaces;
 mod output;
 mod pacing;
 mod pattern;

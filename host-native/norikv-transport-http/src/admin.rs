@@ -268,10 +268,17 @@ async fn parse<B: DeserializeOwned>(
 
 /// Parses the JSON body and the timeout of the request.
 pub(crate) async fn body<B: DeserializeOwned>(request: Request) -> Result<(B, Duration), String> {
+    body_of_at_most(BODY_BYTES_MAX, request).await
+}
+
+pub(crate) async fn body_of_at_most<B: DeserializeOwned>(
+    bytes_max: usize,
+    request: Request,
+) -> Result<(B, Duration), String> {
     let (head, body) = request.into_parts();
     preconditions::refuse(&head.headers)?;
     let query = Query::parse(head.uri.query(), &["timeout_ms"])?;
-    let body = Limited::new(body, BODY_BYTES_MAX).collect().await;
+    let body = Limited::new(body, bytes_max).collect().await;
     let body = body.map_err(|why| format!("the body is incomplete: {why}"))?;
     let body = serde_json::from_slice(&body.to_bytes())
         .map_err(|why| format!("the body is invalid: {why}"))?;

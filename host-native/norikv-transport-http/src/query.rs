@@ -26,13 +26,15 @@ pub(crate) struct Query {
     ttl_ms: Option<u64>,
     expires_at_ms: Option<u64>,
     by: Option<i64>,
-    from: Option<Bytes>,
-    to: Option<Bytes>,
+    pub(crate) from: Option<Bytes>,
+    pub(crate) to: Option<Bytes>,
     delimiter: Option<Bytes>,
     continuation: Option<String>,
     kind: Option<String>,
     waiter: Option<String>,
     wait_ms: Option<u64>,
+    pub(crate) revision: Option<u64>,
+    pub(crate) changed_after: Option<u64>,
     flags: BTreeMap<String, bool>,
 }
 
@@ -76,6 +78,8 @@ impl Query {
                 "kind" => query.kind.replace(text()).is_none(),
                 "waiter" => query.waiter.replace(text()).is_none(),
                 "wait_ms" => query.wait_ms.replace(number()?).is_none(),
+                "revision" => query.revision.replace(number()?).is_none(),
+                "changed_after" => query.changed_after.replace(number()?).is_none(),
                 _ if FLAGS.contains(&name) => {
                     let is_set = text()
                         .parse()

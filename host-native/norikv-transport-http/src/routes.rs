@@ -72,6 +72,8 @@ impl Api for Http {
                 "/admin/namespaces",
                 get(namespaces::list::<S>).post(namespaces::change::<S>),
             )
+            .route("/admin/namespaces/{name}", get(namespaces::inventory::<S>))
+            .route("/admin/namespaces/{name}/keys", get(namespaces::keys::<S>))
             .route("/admin/tokens", get(tokens::list::<S>))
             .route("/admin/health", get(health::get::<S>))
             .route("/admin/nodes/{node}/may-stop", get(health::may_stop::<S>))

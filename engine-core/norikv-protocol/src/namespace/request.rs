@@ -73,6 +73,8 @@ pub enum Read {
     Leases,
     /// The namespace's `Status`, even while it is being loaded.
     Status,
+    /// Its `Inventory`, with which a backup begins.
+    Inventory,
 }
 
 /// A page of the history. A compaction does not affect it before the sweep.
@@ -251,7 +253,7 @@ impl Read {
             Self::Txn(txn) => txn.is_point() && txn.parts() <= 8,
             Self::Lease { lists_keys, .. } => !lists_keys,
             Self::Status => true,
-            Self::NextPage { .. } | Self::Changes(_) | Self::Leases => false,
+            Self::NextPage { .. } | Self::Changes(_) | Self::Leases | Self::Inventory => false,
         }
     }
 
@@ -268,6 +270,7 @@ impl Read {
             Self::Txn(txn) => bytes_of_keys(txn.returned_keys_max()),
             Self::Lease { lists_keys, .. } => u64::from(*lists_keys) * limits::RESPONSE_BYTES,
             Self::Status => 0,
+            Self::Inventory => limits::LEASES * size_of::<(LeaseId, u64)>() as u64,
         }
     }
 
@@ -293,7 +296,7 @@ impl Read {
             Self::Txn(txn) if txn.writes() => Err(Rejection::Invalid),
             Self::Txn(txn) => txn.check(),
             Self::Changes(changes) => changes.keys.check(),
-            Self::Lease { .. } | Self::Leases | Self::Status => Ok(()),
+            Self::Lease { .. } | Self::Leases | Self::Status | Self::Inventory => Ok(()),
         }
     }
 }

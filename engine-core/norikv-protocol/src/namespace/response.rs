@@ -62,6 +62,13 @@ pub enum Reply {
     Status(Status),
     /// The namespaces of a group, by ascending name, each with its revision.
     Namespaces(Vec<(Name, Revision, Status)>),
+    /// Everything but the keys, as of the response's revision.
+    Inventory {
+        /// The state of the namespace.
+        status: Status,
+        /// All leases, each with its time to live in seconds.
+        leases: Vec<(LeaseId, u64)>,
+    },
 }
 
 /// The result of a step. Each `revision` is the namespace's after that step.
@@ -111,6 +118,8 @@ pub struct Status {
     pub stored_bytes: u64,
     /// The last log entry that the replica had applied. Only a read sets it.
     pub applied: Version,
+    /// The revision at which it was opened, or at which a recovery broke its history.
+    pub first_revision: Revision,
 }
 
 /// Why a namespace has rejected a request.
@@ -172,6 +181,7 @@ impl Response {
                 .map(|key| key.len() as u64 + limits::OVERHEAD_BYTES))
             .sum(),
             Ok(Reply::Leases(leases)) => size_of_val(&leases[..]) as u64,
+            Ok(Reply::Inventory { leases, .. }) => size_of_val(&leases[..]) as u64,
             Ok(Reply::Namespaces(namespaces)) => size_of_val(&namespaces[..]) as u64,
             Ok(Reply::Done | Reply::Granted { .. } | Reply::Renewed(_) | Reply::Status(_))
             | Err(_) => 0,
@@ -206,7 +216,7 @@ impl fmt::Display for Rejection {
                 "the transaction would visit over 100,000 keys or 64 MiB; use smaller ranges"
             }
             Self::ResponseTooLarge => {
-                "the response, or the values to sort, would have over 8 MiB; set a lower limit"
+                "the response, or the values to sort, would have over 8 MiB; ask for fewer keys"
             }
             Self::TtlTooLarge => "the time to live is over 9,000,000,000 seconds",
             Self::TooManyLeases => "the namespace has 100,000 leases; let keys share them",

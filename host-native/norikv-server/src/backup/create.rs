@@ -11,9 +11,10 @@ use tokio::time::Instant;
 
 use super::changes::Changes;
 use super::gather::{catch_up, changes_since, full_scan_with_retries};
-use super::manifest::Manifest;
+use super::manifest::{FORMAT_WITH_NAMESPACES, Manifest};
 use super::names::ObjectNames;
-use super::publish::publish;
+use super::namespaces::{self, Listing};
+use super::publish::{Extras, publish};
 use super::run::RunWriter;
 use super::{Catalog, Progress, Store, tokens};
 
@@ -56,6 +57,23 @@ struct Tip {
 enum Plan {
     Incremental(Box<Tip>),
     Full { because: Option<&'static str> },
+}
+
+impl Plan {
+    /// The first backup with namespaces starts a new chain. An older `prune` cannot read its manifest, so it
+    /// would not know that the base is needed.
+    fn given(self, listing: &Listing) -> Self {
+        match self {
+            Self::Incremental(tip)
+                if tip.base.format < FORMAT_WITH_NAMESPACES && !listing.namespaces().is_empty() =>
+            {
+                Self::Full {
+                    because: Some("the cluster now has namespaces"),
+                }
+            }
+            plan => plan,
+        }
+    }
 }
 
 impl<'a> Series<'a> {
@@ -128,15 +146,36 @@ impl<'a> Series<'a> {
             self.catalog.check_parts(&self.store).await?;
             self.plan(cluster, &report.directories, tip).await?
         };
+        let mut listing = namespaces::list(&self.client).await?;
+        let plan = plan.given(&listing);
         let (chain, mut changes, full_because) = match plan {
             Plan::Incremental(tip) => (self.catalog.chain(tip.base.number)?, tip.changes, None),
-            Plan::Full { because } => (Vec::new(), self.scan(progress).await?, because),
+            Plan::Full { because } => {
+                let mut changes = self.scan(progress).await?;
+                // The scan may have taken hours.
+                listing = changes.during(namespaces::list(&self.client)).await?;
+                (Vec::new(), changes, because)
+            }
         };
-        let tokens = tokens::fetch(&self.client).await;
-        let (client, store, held) = (&self.client, &self.store, tokens.as_deref().ok());
-        let every_ms = self.every_ms;
-        let manifest =
-            publish(client, store, &report, &chain, &mut changes, held, every_ms).await?;
+        let (client, store, every_ms) = (&self.client, &self.store, self.every_ms);
+        let base = chain.last().copied();
+        let saving = namespaces::save_all(client, store, listing.namespaces(), base, progress);
+        let saved = changes.during(saving).await?;
+        let tokens = tokens::fetch(client).await;
+        let extras = Extras {
+            tokens: tokens.as_deref().ok(),
+            namespaces: matches!(listing, Listing::Open(_)).then_some(saved),
+        };
+        let manifest = publish(
+            client,
+            store,
+            &report,
+            &chain,
+            &mut changes,
+            extras,
+            every_ms,
+        )
+        .await?;
         self.known_full = match manifest.since {
             None => Some(manifest.number),
             Some(_) => self.catalog.newest_full(cluster),

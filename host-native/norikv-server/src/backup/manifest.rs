@@ -10,6 +10,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::cut::CutKind;
 use super::errors::Damage;
 use super::names;
+use super::namespaces::SavedNamespace;
 
 /// Describes one backup. It is written after all of its objects are stored, and never changes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,6 +51,12 @@ pub(crate) struct Manifest {
     /// Whether the tokens are those of the base. Repeating them would slow every listing down.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub(super) same_tokens: bool,
+    /// The open namespaces, by name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) namespaces: Vec<SavedNamespace>,
+    /// Whether the backup's token was not allowed to list the namespaces.
+    #[serde(default, skip_serializing_if = "core::ops::Not::not")]
+    pub(crate) without_namespaces: bool,
 }
 
 /// A piece of a run.
@@ -67,12 +74,13 @@ pub(crate) struct Object {
 impl Manifest {
     /// Iterates over all objects of the backup.
     pub(crate) fn objects(&self) -> impl Iterator<Item = &Object> {
-        self.runs.iter().flatten()
+        let of_namespaces = self.namespaces.iter().flat_map(SavedNamespace::objects);
+        (self.runs.iter().flatten()).chain(of_namespaces.map(|(object, _)| object))
     }
 
     /// Number of keys in all runs, including tombstones.
     pub(crate) fn keys(&self) -> u64 {
-        self.objects()
+        (self.runs.iter().flatten())
             .map(|object| object.keys)
             .fold(0, u64::saturating_add)
     }
@@ -154,8 +162,8 @@ impl Manifest {
         }
         let Versioned { format } = serde_json::from_slice(text).map_err(|_why| foreign())?;
         ensure!(
-            format == FORMAT,
-            "it has format {format}, but this release reads format {FORMAT}; use the release that created it, or a later one"
+            (FORMAT..=FORMAT_WITH_NAMESPACES).contains(&format),
+            "it has format {format}, but this release reads formats up to {FORMAT_WITH_NAMESPACES}; use the release that created it, or a later one"
         );
         let manifest = serde_json::from_slice(text).ok();
         Ok(manifest.filter(Self::is_consistent).ok_or_else(foreign)?)
@@ -175,6 +183,8 @@ pub(super) fn hash(bytes: &[u8]) -> String {
 }
 
 pub(super) const FORMAT: u32 = 1;
+/// Older releases reject it, so they cannot restore half of a backup.
+pub(super) const FORMAT_WITH_NAMESPACES: u32 = 2;
 /// Margin for elections of a group after its last backup.
 const TERM_MARGIN: u64 = 1 << 20;
 /// Margin for writes to a group after its last backup.

@@ -52,6 +52,10 @@ pub(super) fn is_part(name: &str) -> bool {
     numbers.is_some_and(|(folder, number)| name == part(folder, number))
 }
 
+pub(super) fn folder_of(name: &str) -> &str {
+    name.rsplit_once('/').map_or("", |(folder, _)| folder)
+}
+
 pub(super) fn is_folder_of_parts(name: &str) -> bool {
     is_part(&format!("{name}/00000000.ndjson.zst"))
 }

@@ -18,7 +18,7 @@ use super::manifest::{Manifest, hash};
 use super::retention::outdated;
 use super::run::{PART_BYTES_MAX, begins_like_a_part};
 use super::store::Listed;
-use super::{Catalog, Store, names};
+use super::{Catalog, Store, names, namespaces};
 
 /// The backups that were removed, and those that were kept.
 #[derive(Debug, Serialize)]
@@ -89,7 +89,7 @@ fn active_folders(parts: &[Listed], now: SystemTime) -> BTreeSet<String> {
 }
 
 fn folder(part: &Listed) -> &str {
-    part.name.rsplit_once('/').map_or("", |(folder, _)| folder)
+    names::folder_of(&part.name)
 }
 
 /// Whether an object that no manifest names is a part, and not a kept one under a second name.
@@ -101,7 +101,8 @@ async fn is_abandoned(store: &Store, part: &Listed, kept: &BTreeMap<&str, &str>)
     let bytes = store.get(&part.name).await?.unwrap_or_default();
     let own = hash(&bytes);
     let mut equal = kept.iter().filter(|(_, hash)| **hash == own);
-    Ok(begins_like_a_part(&bytes)? && !equal.any(|(name, _)| store.is_same_file(name, &part.name)))
+    let is_part = begins_like_a_part(&bytes)? || namespaces::begins_like_a_part(&bytes)?;
+    Ok(is_part && !equal.any(|(name, _)| store.is_same_file(name, &part.name)))
 }
 
 /// An unfinished backup is considered interrupted if it has written nothing for this long.

@@ -3,6 +3,7 @@
 //! **Invariant: a higher number never holds an older state.** A backup chooses its number first, and
 //! then collects the changes up to a new cut. If another one takes the number, it does both again.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
@@ -12,8 +13,15 @@ use norikv_types::{Term, Version};
 
 use super::changes::Changes;
 use super::cut::{CUT_TIMEOUT, CutKind, Schedule, cut};
-use super::manifest::{FORMAT, Manifest};
+use super::manifest::{FORMAT, FORMAT_WITH_NAMESPACES, Manifest};
+use super::namespaces::SavedNamespace;
 use super::{Store, names, now_ms, tokens};
+
+/// What a backup holds besides the native keys. `None` stands for what its token could not read.
+pub(super) struct Extras<'a> {
+    pub(super) tokens: Option<&'a [HashedTokenBody]>,
+    pub(super) namespaces: Option<Vec<SavedNamespace>>,
+}
 
 /// Writes the remaining changes of `cluster`, and then the manifest. The changes build on the last
 /// backup of `chain`, which is empty for a full backup.
@@ -23,13 +31,17 @@ pub(super) async fn publish(
     cluster: &ReportBody,
     chain: &[&Manifest],
     changes: &mut Changes,
-    tokens: Option<&[HashedTokenBody]>,
+    Extras { tokens, namespaces }: Extras<'_>,
     every_ms: Option<u64>,
 ) -> Result<Manifest> {
     let base = chain.last();
     let same_tokens = tokens.is_some() && tokens == tokens::of(chain);
+    let format = match &namespaces {
+        Some(namespaces) if !namespaces.is_empty() => FORMAT_WITH_NAMESPACES,
+        _ => base.map_or(FORMAT, |base| base.format),
+    };
     let mut manifest = Manifest {
-        format: FORMAT,
+        format,
         number: base.map_or(0, |base| base.number),
         since: base.map(|base| base.number),
         made_at_ms: 0,
@@ -43,6 +55,8 @@ pub(super) async fn publish(
         runs: Vec::new(),
         tokens: tokens.filter(|_| !same_tokens).map(<[_]>::to_vec),
         same_tokens,
+        without_namespaces: namespaces.is_none(),
+        namespaces: namespaces.unwrap_or_default(),
     };
     for _ in 0..ATTEMPTS {
         manifest.number = manifest
@@ -95,8 +109,15 @@ async fn add_changes(
 
 /// Returns `false` if the number is taken.
 async fn store_manifest(store: &Store, manifest: &Manifest) -> Result<bool> {
-    // `prune` takes a backup that has written nothing for a day for an interrupted one.
-    if let Some(first) = manifest.objects().map(|object| &object.name).min() {
+    // `prune` takes a folder to which nothing was written for a day for that of an interrupted backup.
+    let mut first_of_folder = BTreeMap::new();
+    for name in manifest.objects().map(|object| &object.name) {
+        let first = first_of_folder
+            .entry(names::folder_of(name))
+            .or_insert(name);
+        *first = name.min(*first);
+    }
+    for first in first_of_folder.into_values() {
         ensure!(
             store.has(first).await?,
             "{first} was removed before its backup was complete; the next backup starts over"

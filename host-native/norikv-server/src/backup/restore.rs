@@ -12,6 +12,7 @@ use super::existing::Existing;
 use super::lead::Lead;
 use super::manifest::{INDEX_MARGIN, Manifest};
 use super::merge::{Merged, Records};
+use super::namespaces;
 use super::seen::placement;
 use super::tokens::{self, Tokens};
 use super::writers::{Conflict, Counts, Writers};
@@ -50,6 +51,8 @@ pub(crate) struct Restored {
     pub(crate) cut: CutKind,
     #[serde(flatten)]
     pub(crate) keys: Counts,
+    /// How many of the backup's namespaces the cluster now has. `None` if it was made without them.
+    pub(crate) namespaces: Option<u64>,
     /// `None` if the backup was made without them.
     pub(crate) tokens: Option<Tokens>,
 }
@@ -91,6 +94,11 @@ pub(crate) async fn restore(
         Keys::Part { .. } => Some(Conflict::Skip),
         Keys::None => None,
     };
+    let is_whole = request.keys == Keys::All;
+    let mut steps = Vec::new();
+    if is_whole {
+        steps = namespaces::plan_restore(client, store, &chain).await?;
+    }
     let keys = match conflict {
         Some(conflict) => {
             write(
@@ -105,6 +113,8 @@ pub(crate) async fn restore(
         }
         None => Counts::default(),
     };
+    namespaces::restore_all(client, store, &chain, steps, progress).await?;
+    let namespaces = if is_whole { backup.namespaces.len() } else { 0 };
     let tokens = match saved {
         Some(saved) => Some(tokens::restore(client, saved, request.tokens).await?),
         None => None,
@@ -115,6 +125,7 @@ pub(crate) async fn restore(
         made_at_ms: backup.made_at_ms,
         cut: backup.cut,
         keys,
+        namespaces: (!backup.without_namespaces).then_some(namespaces as u64),
         tokens,
     })
 }

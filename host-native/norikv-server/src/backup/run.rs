@@ -168,6 +168,6 @@ fn changes(compressed: &[u8]) -> Result<impl Iterator<Item = Result<Change>>> {
 /// No part is larger: its last line adds at most one value, which JSON can make six times as long.
 pub(super) const PART_BYTES_MAX: u64 = 16 << 20;
 /// Uncompressed size at which the writer starts a new object. A restore holds one object in memory.
-const OBJECT_BYTES: usize = 4 << 20;
+pub(super) const OBJECT_BYTES: usize = 4 << 20;
 /// The zstd compression level. It keeps up with a scan and at least halves the size of the text.
-const LEVEL: i32 = 3;
+pub(super) const LEVEL: i32 = 3;

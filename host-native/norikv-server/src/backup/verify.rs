@@ -6,6 +6,7 @@ use anyhow::Result;
 use serde::Serialize;
 
 use super::errors::Damage;
+use super::namespaces::SavedNamespace;
 use super::{Catalog, CutKind, Progress, Store, names, run};
 use crate::output;
 
@@ -54,9 +55,16 @@ pub(crate) async fn verify(store: &Store, progress: &impl Progress) -> Result<Ve
         {
             verified.add(catalog.dependants(number), output::sentence(&why), true);
         }
-        for object in backup.objects() {
+        let native = backup.runs.iter().flatten().map(|object| (object, None));
+        let of_namespaces = backup.namespaces.iter().flat_map(SavedNamespace::objects);
+        let of_namespaces = of_namespaces.map(|(object, content)| (object, Some(content)));
+        for (object, content) in native.chain(of_namespaces) {
             progress.keys(object.keys);
-            let Err(why) = run::read(store, object).await else {
+            let result = match content {
+                Some(content) => content.verify(store, object).await,
+                None => run::read(store, object).await.map(drop),
+            };
+            let Err(why) = result else {
                 verified.objects += 1;
                 verified.bytes += object.bytes;
                 continue;

@@ -4,10 +4,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use bytesize::ByteSize;
-use clap::{Args, Subcommand};
+use clap::{ArgGroup, Args, Subcommand};
 use norikv_api::namespaces::{Name, SettingsBody};
 
-use super::values::duration;
+use super::values::{duration, number};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Namespace {
@@ -16,6 +16,27 @@ pub(crate) enum Namespace {
     Create(CreateNamespace),
     /// List the namespaces and their sizes.
     List,
+    /// Change the quota or the retention of a namespace.
+    #[command(group = ArgGroup::new("limits").args(["quota", "retention"]).required(true).multiple(true))]
+    Set {
+        /// The namespace.
+        name: Name,
+        #[command(flatten)]
+        limits: Limits,
+    },
+    /// Create a namespace from a backup, or from a running etcd.
+    #[command(after_help = IMPORT_HELP)]
+    Import(Box<ImportNamespace>),
+    /// Copy the keys and leases of a namespace to an empty etcd.
+    Export {
+        /// The namespace.
+        name: Name,
+        /// The client URL of a member of etcd.
+        #[arg(long, value_name = "URL")]
+        to_etcd: String,
+        #[command(flatten)]
+        login: EtcdLogin,
+    },
     /// Delete a namespace with all its keys, and revoke its tokens. Without --yes, only shows what
     /// would be lost.
     Drop {
@@ -42,12 +63,63 @@ pub(crate) struct CreateNamespace {
     pub(crate) authority: Option<PathBuf>,
 }
 
+#[derive(Debug, Args)]
+#[command(group = ArgGroup::new("from").args(["from_backup", "from_etcd"]).required(true))]
+pub(crate) struct ImportNamespace {
+    /// The namespace. If it exists, it must never have been written to, unless --replace is given.
+    pub(crate) name: Name,
+    /// The directory or `s3://bucket/prefix` with the backups.
+    #[arg(long, value_name = "STORE", conflicts_with_all = ["etcd_cacert", "etcd_cert"])]
+    pub(crate) from_backup: Option<String>,
+    /// The backup number [default: the latest].
+    #[arg(long, value_name = "NUMBER", value_parser = number(1..=u64::MAX), conflicts_with = "from_etcd")]
+    pub(crate) backup: Option<u64>,
+    /// Use this cluster's latest backup.
+    #[arg(long, value_name = "ID", conflicts_with_all = ["backup", "from_etcd"])]
+    pub(crate) cluster: Option<String>,
+    /// The namespace's name in the backup [default: NAME].
+    #[arg(long, value_name = "NAME", conflicts_with = "from_etcd")]
+    pub(crate) source: Option<Name>,
+    /// Verify the backup, and then discard the namespace's contents. Its tokens stay valid.
+    #[arg(long, conflicts_with = "from_etcd")]
+    pub(crate) replace: bool,
+    /// The client URL of a member of etcd. Nothing may write to etcd during the import.
+    #[arg(long, value_name = "URL")]
+    pub(crate) from_etcd: Option<String>,
+    #[command(flatten)]
+    pub(crate) login: EtcdLogin,
+    #[command(flatten)]
+    pub(crate) limits: Limits,
+}
+
+#[derive(Debug, Args)]
+#[expect(clippy::struct_field_names, reason = "the fields name the flags")]
+pub(crate) struct EtcdLogin {
+    /// The CA certificate of etcd [default: the system's].
+    #[arg(long, value_name = "FILE")]
+    pub(crate) etcd_cacert: Option<PathBuf>,
+    /// A client certificate for etcd.
+    #[arg(long, value_name = "FILE", requires = "etcd_key")]
+    pub(crate) etcd_cert: Option<PathBuf>,
+    /// The private key of that certificate.
+    #[arg(long, value_name = "FILE", requires = "etcd_cert")]
+    pub(crate) etcd_key: Option<PathBuf>,
+    /// A user of etcd who has access to all keys.
+    #[arg(
+        long,
+        value_name = "NAME:PASSWORD",
+        env = "NORIKV_ETCD_USER",
+        hide_env_values = true
+    )]
+    pub(crate) etcd_user: Option<String>,
+}
+
 #[derive(Debug, Clone, Copy, Args)]
 pub(crate) struct Limits {
-    /// The limit for the current keys and values, such as `512MiB` or `8GiB` [default: 2GiB].
+    /// The limit for the current keys and values, such as `512MiB`. A new namespace has 2GiB.
     #[arg(long, value_name = "SIZE")]
     quota: Option<ByteSize>,
-    /// How long old revisions are kept if no client compacts them: `10m`, `2h`, `7d` [default: 1h].
+    /// How long old revisions are kept if no client compacts them: `10m`, `7d`. A new namespace has 1h.
     #[arg(long, value_name = "DURATION", value_parser = duration)]
     retention: Option<Duration>,
 }
@@ -64,3 +136,8 @@ impl From<Limits> for SettingsBody {
 const CREATE_HELP: &str = "Examples:
   norikv namespace create patroni --quota 100MiB
   norikv namespace create prod --kubernetes prod-tls";
+
+const IMPORT_HELP: &str = "Examples:
+  norikv namespace import prod --from-etcd http://127.0.0.1:2379 --quota 8GiB
+  norikv namespace import prod --from-backup backups --replace
+  norikv namespace import yesterday --from-backup backups --backup 7 --source prod";

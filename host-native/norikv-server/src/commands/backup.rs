@@ -3,7 +3,7 @@
 mod bar;
 mod create;
 mod metrics;
-mod report;
+pub(super) mod report;
 
 use std::os::unix::ffi::OsStringExt;
 use std::process::ExitCode;
@@ -16,7 +16,7 @@ use norikv_host::config::Begin;
 use crate::backup::{self, Catalog, Choice, Keys, Manifest, Request, Series, Store};
 use crate::cli::Backup;
 use crate::output::Output;
-use bar::Bar;
+pub(super) use bar::Bar;
 
 /// Carries out the command. `client` is called only if the command needs the cluster.
 pub(super) async fn run(

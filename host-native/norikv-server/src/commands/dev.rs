@@ -157,10 +157,11 @@ async fn create_default_namespace(target: &Target) -> bool {
         let change = NamespaceChangeBody::Create {
             name: Name::default(),
             settings: SettingsBody::default(),
+            loading: false,
         };
         match client.change_namespace(&change).await {
             Err(Error::Refused(body)) if body.code == ErrorKind::PreconditionFailed => Ok(()),
-            result => Ok::<_, anyhow::Error>(result?),
+            result => anyhow::Ok(result.map(drop)?),
         }
     };
     let result = tokio::time::timeout(UPGRADE_TIMEOUT, create).await;

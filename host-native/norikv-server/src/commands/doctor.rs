@@ -10,6 +10,7 @@ mod disk;
 mod notes;
 mod open_files;
 mod permissions;
+mod quotas;
 mod raft_log;
 mod report;
 mod sync;
@@ -70,6 +71,10 @@ pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Re
                 findings.extend(super::cluster::leaders::finding(&client, &survey).await);
                 findings.extend(survey.map.iter().flat_map(notes::of_map));
                 outages = survey.outages();
+                // A group without a leader would only delay the report.
+                if outages.is_empty() {
+                    findings.extend(quotas::check(&client).await);
+                }
                 cluster = Some(survey.seen.cluster);
             }
             Err(Error::Refused(why)) if matches!(why.code, Forbidden | Unauthenticated) => {

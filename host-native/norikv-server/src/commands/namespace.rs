@@ -1,18 +1,20 @@
-//! `namespace`: creates, lists and drops namespaces.
+//! `namespace`: administers namespaces.
 
+mod copy;
 mod kubernetes;
 
 use std::process::ExitCode;
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use indicatif::HumanBytes;
-use norikv_api::namespaces::{Name, NamespaceBody, NamespaceChangeBody};
+use norikv_api::namespaces::{Name, NamespaceBody, NamespaceChangeBody, SettingsBody};
 use norikv_client::Client;
 use norikv_placement::AccessMode;
 use serde_json::json;
 
 use self::kubernetes::ApiServer;
 use crate::cli::{CreateNamespace, Namespace, Target};
+use crate::namespaces::{check_complete, look_up};
 use crate::output::{self, Output};
 
 pub(super) async fn run(
@@ -24,6 +26,15 @@ pub(super) async fn run(
     match args {
         Namespace::Create(args) => create(client, args, target, format).await?,
         Namespace::List => list(client, format).await?,
+        Namespace::Set { name, limits } => set(client, name, limits.into(), format).await?,
+        Namespace::Import(args) => copy::import(client, *args, format).await?,
+        Namespace::Export {
+            name,
+            to_etcd,
+            login,
+        } => {
+            return copy::export(client, &name, &to_etcd, &login, format).await;
+        }
         Namespace::Drop { name, yes } => drop(client, name, yes, format).await?,
     }
     Ok(ExitCode::SUCCESS)
@@ -31,18 +42,10 @@ pub(super) async fn run(
 
 /// The namespace `name`, which must exist.
 pub(super) async fn find(client: &Client, name: &Name) -> Result<NamespaceBody> {
-    let listed = client.namespaces().await?;
-    match listed
-        .namespaces
-        .into_iter()
-        .find(|found| found.name == *name)
-    {
-        Some(found) => Ok(found),
-        None => {
-            check_complete(&listed.unavailable_groups)?;
-            bail!("there is no namespace {name}; `norikv namespace list` shows them")
-        }
-    }
+    let found = look_up(client, name).await?;
+    found.with_context(|| {
+        format!("there is no namespace {name}; `norikv namespace list` shows them")
+    })
 }
 
 async fn create(
@@ -54,10 +57,11 @@ async fn create(
     let name = &args.name;
     let map = client.map().await?;
     // The files come first, so that a wrong path changes nothing in the cluster.
-    let api_server = ApiServer::prepare(&args, &map, &target.data_dir)?;
+    let api_server = ApiServer::prepare(&args, &target.data_dir)?;
     let change = NamespaceChangeBody::Create {
         name: name.clone(),
         settings: args.limits.into(),
+        loading: false,
     };
     if let Err(error) = client.change_namespace(&change).await {
         api_server.inspect(ApiServer::discard);
@@ -97,13 +101,18 @@ async fn list(client: &Client, format: Output) -> Result<()> {
         listed.namespaces.iter().try_for_each(output::json)?;
     } else {
         let mut table = output::table([
-            "NAME", "GROUP", "REVISION", "KEYS", "LEASES", "SIZE", "QUOTA",
+            "NAME", "GROUP", "LEADER", "REVISION", "KEYS", "LEASES", "SIZE", "QUOTA",
         ]);
         for namespace in &listed.namespaces {
             table.add_row([
                 namespace.name.to_string(),
                 namespace.group.to_string(),
-                namespace.revision.to_string(),
+                (namespace.leader).map_or_else(|| "-".to_owned(), |node| node.to_string()),
+                if namespace.open {
+                    namespace.revision.to_string()
+                } else {
+                    "importing".to_owned()
+                },
                 namespace.keys.to_string(),
                 namespace.leases.to_string(),
                 HumanBytes(namespace.live_bytes).to_string(),
@@ -112,7 +121,25 @@ async fn list(client: &Client, format: Output) -> Result<()> {
         }
         output::line(table.to_string())?;
     }
-    check_complete(&listed.unavailable_groups)
+    check_complete(&listed)
+}
+
+async fn set(client: &Client, name: Name, settings: SettingsBody, format: Output) -> Result<()> {
+    let change = NamespaceChangeBody::Configure {
+        name: name.clone(),
+        settings,
+    };
+    client.change_namespace(&change).await?;
+    let namespace = find(client, &name).await?;
+    match format {
+        Output::Json => output::json(&namespace),
+        Output::Table => output::line(format!(
+            "{name} uses {} of {}, and keeps its history for {} s",
+            HumanBytes(namespace.live_bytes),
+            HumanBytes(namespace.quota_bytes),
+            namespace.retention_ms / 1_000
+        )),
+    }
 }
 
 async fn drop(client: &Client, name: Name, is_confirmed: bool, format: Output) -> Result<()> {
@@ -130,20 +157,11 @@ async fn drop(client: &Client, name: Name, is_confirmed: bool, format: Output) -
     let change = NamespaceChangeBody::Drop {
         name: name.clone(),
         id,
+        keep_tokens: false,
     };
     client.change_namespace(&change).await?;
     match format {
         Output::Json => output::json(&json!({ "name": name, "keys": keys })),
         Output::Table => output::line(format!("dropped the namespace {name}")),
     }
-}
-
-fn check_complete(unavailable_groups: &[u32]) -> Result<()> {
-    let Some(first) = unavailable_groups.first() else {
-        return Ok(());
-    };
-    bail!(
-        "the list of namespaces is incomplete, because group {first} did not respond ({} in all); see `norikv cluster status`",
-        unavailable_groups.len()
-    )
 }

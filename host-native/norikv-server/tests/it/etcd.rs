@@ -1,8 +1,10 @@
 //! etcd's API. `cargo xtask etcd` compares it with etcd, and runs real applications.
 
+mod backups;
 mod bad_input;
 mod certificates;
 mod isolation;
+mod migration;
 mod streams;
 
 use std::io::{BufRead, BufReader, Write};
@@ -62,6 +64,22 @@ impl JsonClient {
         assert!(response["header"].is_object(), "{response}");
     }
 
+    /// All keys with their values, revisions and leases.
+    fn contents(&self) -> Value {
+        let mut response = self.call("kv/range", &all_keys());
+        assert!(response["header"].is_object(), "{response}");
+        response["kvs"].take()
+    }
+
+    fn revision(&self) -> u64 {
+        let response = self.call("kv/range", &json!({ "key": b64("k") }));
+        response["header"]["revision"]
+            .as_str()
+            .unwrap()
+            .parse()
+            .unwrap()
+    }
+
     /// Watches all keys, and waits until the watcher is created.
     fn watch(&self) -> Documents {
         let request = json!({ "create_request": all_keys() }).to_string();
@@ -96,6 +114,16 @@ fn run(cluster: &Cluster, words: &str) -> String {
     let output = cluster.run(&Vec::from_iter(words.split(' ')));
     assert!(output.status.success(), "{words}: {}", output_text(&output));
     String::from_utf8(output.stdout).unwrap().trim().to_owned()
+}
+
+/// Runs `norikv`, which must fail and say `reason`.
+fn assert_fails(cluster: &Cluster, words: &str, reason: &str) {
+    let output = cluster.run(&Vec::from_iter(words.split(' ')));
+    let text = output_text(&output);
+    assert!(
+        output.status.code() == Some(1) && text.contains(reason),
+        "{words}: {text}"
+    );
 }
 
 #[test]

@@ -288,6 +288,7 @@ impl Head {
         (status.settings, status.compacted) = (self.settings, self.compacted);
         (status.keys, status.leases) = (self.keys, self.leases);
         (status.live_bytes, status.stored_bytes) = (self.live_bytes, self.stored_bytes);
+        status.first_revision = self.began;
         status
     }
 

@@ -113,6 +113,13 @@ impl<V: StateView> Namespace<'_, V> {
                 let ids = self.all_leases()?.into_iter().map(|(id, _)| id);
                 Ok(Reply::Leases(ids.collect()))
             }
+            Read::Inventory => {
+                let leases = self.all_leases()?.into_iter();
+                Ok(Reply::Inventory {
+                    status: self.head.status(),
+                    leases: leases.map(|(id, lease)| (id, lease.ttl)).collect(),
+                })
+            }
             _ => Err(Rejection::Invalid.into()),
         }
     }

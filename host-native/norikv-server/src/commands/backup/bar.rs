@@ -7,10 +7,10 @@ use crate::backup::Progress;
 use crate::output;
 
 /// A progress bar, which indicatif shows only on a terminal.
-pub(super) struct Bar(ProgressBar);
+pub(in crate::commands) struct Bar(ProgressBar);
 
 impl Bar {
-    pub(super) fn new() -> Result<Self> {
+    pub(in crate::commands) fn new() -> Result<Self> {
         let bar = ProgressBar::new_spinner();
         bar.set_style(ProgressStyle::with_template(
             "{spinner} {pos} keys {per_sec}",

@@ -86,6 +86,9 @@ fn announce(
     {
         output::note(format!("this backup has no tokens: {why}"));
     }
+    if created.manifest.without_namespaces && (had_tokens || is_full) {
+        output::note("this backup has no namespaces: only an admin token can read them");
+    }
     report::created(&created.manifest, output)
 }
 

@@ -27,6 +27,8 @@ struct Line {
     scanned_keys: u64,
     bytes: u64,
     has_tokens: bool,
+    /// `None` if the backup was made without them.
+    namespaces: Option<u64>,
     cut: CutKind,
 }
 
@@ -61,7 +63,16 @@ pub(super) fn created(manifest: &Manifest, output: Output) -> Result<()> {
 
 pub(super) fn list(catalog: &Catalog, output: Output) -> Result<ExitCode> {
     let mut table = output::table([
-        "BACKUP", "TIME", "HOLDS", "KEYS", "CHANGES", "BYTES", "TOKENS", "CLUSTER", "CUT",
+        "BACKUP",
+        "TIME",
+        "HOLDS",
+        "KEYS",
+        "CHANGES",
+        "BYTES",
+        "TOKENS",
+        "CLUSTER",
+        "CUT",
+        "NAMESPACES",
     ]);
     for line in catalog.backups.values().map(Line::of) {
         match output {
@@ -77,6 +88,8 @@ pub(super) fn list(catalog: &Catalog, output: Output) -> Result<ExitCode> {
                     if line.has_tokens { "yes" } else { "no" }.to_owned(),
                     line.cluster,
                     line.cut.word().to_owned(),
+                    (line.namespaces)
+                        .map_or_else(|| "omitted".to_owned(), |count| count.to_string()),
                 ]);
             }
         }
@@ -145,6 +158,13 @@ pub(super) fn restored(request: &Request, restored: &Restored, output: Output) -
             "backup {number} is restored: {} keys written{found}",
             keys.written
         ))?;
+    }
+    match restored.namespaces {
+        None if request.keys == Keys::All => output::note(
+            "the backup has no namespaces, because it was not made with an admin token",
+        ),
+        None | Some(0) => {}
+        Some(count) => output::note(format!("{} restored", output::counted(count, "namespace"))),
     }
     output::note(format!(
         "backup {number} was taken from cluster {cluster} at {}",
@@ -225,6 +245,7 @@ impl Line {
             scanned_keys: manifest.scanned_keys(),
             bytes: manifest.bytes(),
             has_tokens: manifest.has_tokens(),
+            namespaces: (!manifest.without_namespaces).then_some(manifest.namespaces.len() as u64),
             cut: manifest.cut,
         }
     }
@@ -236,10 +257,14 @@ impl Line {
     fn content(&self) -> String {
         let keys = output::counted(self.scanned_keys, "key");
         let changes = output::counted(self.changes(), "change");
-        match self.changes_since {
+        let native = match self.changes_since {
             Some(_) => changes,
             None if self.changes() == 0 => keys,
             None => format!("{keys} and {changes} made during the scan"),
+        };
+        match self.namespaces {
+            None | Some(0) => native,
+            Some(count) => format!("{native}, {}", output::counted(count, "namespace")),
         }
     }
 
@@ -252,7 +277,7 @@ impl Line {
 }
 
 /// Formats a timestamp as a UTC date and time, to the second.
-fn time(ms: u64) -> String {
+pub(in crate::commands) fn time(ms: u64) -> String {
     let secs = i64::try_from(ms / 1_000).ok();
     let time = secs.and_then(|secs| chrono::DateTime::from_timestamp(secs, 0));
     time.map_or_else(

@@ -3,10 +3,11 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use norikv_api::namespaces::Name;
 use norikv_api::{MapBody, MapChangeBody};
 use norikv_client::Client;
+use norikv_host::config;
 use norikv_host::folders::AUTHORITY;
 use norikv_placement::{NarrowScope, Scope};
 use norikv_transport_quic::{Authority, ClientAuthority};
@@ -15,33 +16,27 @@ use crate::cli::CreateNamespace;
 use crate::commands::cert;
 use crate::{shell, token};
 
-/// A certificate whose token has the name of its namespace.
+/// A certificate, and the token that it selects.
 pub(super) struct ApiServer {
     namespace: Name,
+    token_name: String,
     directory: PathBuf,
 }
 
 impl ApiServer {
     /// Writes the certificate, if `args` ask for one.
-    pub(super) fn prepare(
-        args: &CreateNamespace,
-        map: &MapBody,
-        data_dir: &Path,
-    ) -> Result<Option<Self>> {
+    pub(super) fn prepare(args: &CreateNamespace, data_dir: &Path) -> Result<Option<Self>> {
         let Some(directory) = args.kubernetes.clone() else {
             return Ok(None);
         };
         let namespace = args.name.clone();
-        // Until the new token exists, the certificate would have that one's rights.
-        let mut tokens = map.access.tokens.iter();
-        ensure!(
-            !tokens.any(|token| token.name == namespace.as_str() && token.namespace().is_some()),
-            "a namespace's token is already named {namespace}; see `norikv token list`"
-        );
+        // A certificate selects its token by name, so a predecessor's must not match.
+        let token_name = format!("{:.48}-{:08x}", namespace.as_str(), config::draw()? >> 32);
         let authority = (args.authority.clone()).unwrap_or_else(|| data_dir.join(AUTHORITY));
-        cert::issue_for_client(&authority, namespace.as_str(), &directory)?;
+        cert::issue_for_client(&authority, &token_name, &directory)?;
         Ok(Some(Self {
             namespace,
+            token_name,
             directory,
         }))
     }
@@ -55,12 +50,12 @@ impl ApiServer {
 
     /// Nobody learns the token's secret, so only the certificate can use it.
     pub(super) async fn create_token(&self, client: &Client) -> Result<()> {
-        let name = self.namespace.as_str();
-        let (_, mut body) = token::draw(name.to_owned(), Scope::Write)?;
-        body.prefixes.push(NarrowScope::namespace_prefix(name));
+        let (name, namespace) = (&self.token_name, self.namespace.as_str());
+        let (_, mut body) = token::draw(name.clone(), Scope::Write)?;
+        body.prefixes.push(NarrowScope::namespace_prefix(namespace));
         let created = client.change_map(MapChangeBody::CreateToken(body)).await;
         created.map(drop).with_context(|| {
-            format!("the certificate needs `norikv token create {name} --scope write --namespace {name}`")
+            format!("the certificate needs `norikv token create {name} --scope write --namespace {namespace}`")
         })
     }
 

@@ -137,6 +137,8 @@ fn namespaces_and_native_keys_cannot_see_or_change_each_other() {
         ("GET", "/admin/map"),
         ("GET", "/admin/leaders"),
         ("GET", "/admin/namespaces"),
+        ("GET", "/admin/namespaces/a"),
+        ("GET", "/admin/namespaces/a/keys?revision=1"),
         ("GET", "/meta/cluster"),
         ("GET", "/metrics"),
     ] {

@@ -393,7 +393,7 @@ fn without_sizes(response: &Response) -> Response {
     let mut response = response.clone();
     match &mut response.result {
         Ok(Reply::Status(status)) if status.stored_bytes >= status.live_bytes => {
-            (status.stored_bytes, status.applied) = Default::default();
+            (status.stored_bytes, status.applied, status.first_revision) = Default::default();
         }
         Ok(Reply::Lease {
             ttl, remaining_ms, ..

@@ -1,0 +1,79 @@
+//! The namespaces in a backup.
+//!
+//! **Invariant: a manifest lists every open namespace, each at one revision.** That revision is independent of
+//! the cut of the native keys. A backup has no history. An incremental one lists all keys of a namespace that
+//! has changed, and stores only the values above its base's revision. So it does not depend on compactions.
+
+mod parts;
+mod read;
+mod restore;
+mod save;
+
+use norikv_api::namespaces::Name;
+use serde::{Deserialize, Serialize};
+
+pub(super) use self::parts::{Content, begins_like_a_part};
+pub(crate) use self::restore::{ImportRequest, import};
+pub(super) use self::restore::{plan_restore, restore_all};
+pub(super) use self::save::{Listing, list, save_all};
+use super::manifest::Object;
+
+/// A namespace in a manifest. The numbers are those of `NamespaceBody`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct SavedNamespace {
+    name: Name,
+    id: u64,
+    first_revision: u64,
+    revision: u64,
+    keys: u64,
+    leases: u64,
+    live_bytes: u64,
+    quota_bytes: u64,
+    retention_ms: u64,
+    parts: Parts,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Parts {
+    /// All leases, and all keys with their values.
+    Full {
+        leases: Vec<Object>,
+        values: Vec<Object>,
+    },
+    /// All leases, all `keys` without their values, and the `values` that have changed since the base.
+    Changes {
+        leases: Vec<Object>,
+        keys: Vec<Object>,
+        values: Vec<Object>,
+    },
+    /// The base has the same leases and keys.
+    Unchanged,
+}
+
+impl SavedNamespace {
+    /// Its objects in this backup, each with what it contains.
+    pub(super) fn objects(&self) -> impl Iterator<Item = (&Object, Content)> {
+        let [leases, keys, values]: [&[Object]; 3] = match &self.parts {
+            Parts::Full { leases, values } => [leases, &[], values],
+            Parts::Changes {
+                leases,
+                keys,
+                values,
+            } => [leases, keys, values],
+            Parts::Unchanged => [&[]; 3],
+        };
+        let leases = leases.iter().map(|object| (object, Content::Leases));
+        leases.chain(
+            keys.iter()
+                .chain(values)
+                .map(|object| (object, Content::Keys)),
+        )
+    }
+
+    /// Whether the namespace with this `id` and `first_revision` has had no import or recovery since. Only then
+    /// does a key with an old `mod_revision` still have the value that was saved.
+    const fn is_continued_by(&self, id: u64, first_revision: u64) -> bool {
+        self.id == id && self.first_revision == first_revision
+    }
+}

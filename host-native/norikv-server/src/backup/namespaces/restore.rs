@@ -1,0 +1,166 @@
+//! Writes the namespaces of a backup into a cluster.
+//!
+//! **Invariant: a namespace that is in use is replaced only on request, and only by a backup that has been
+//! verified.**
+
+use anyhow::{Context, Result, bail, ensure};
+use norikv_api::namespaces::{KeysQuery, Name, NamespaceBody, SettingsBody};
+use norikv_client::Client;
+
+use super::SavedNamespace;
+use super::read::{Reader, find};
+use crate::backup::{Catalog, Choice, Manifest, Progress, Store};
+use crate::namespaces::{Import, Imported, Pages, check_complete, is_unused, look_up, make_way};
+
+/// Which namespace to import from a backup, and how.
+#[derive(Debug)]
+pub(crate) struct ImportRequest {
+    pub(crate) backup: Choice,
+    /// The namespace's name in the backup.
+    pub(crate) source: Name,
+    pub(crate) name: Name,
+    /// The limits that differ from the backup's.
+    pub(crate) settings: SettingsBody,
+    pub(crate) replace: bool,
+}
+
+/// A namespace that the restore of a cluster has to write, and the unused one that it replaces.
+pub(in crate::backup) type Step<'a> = (&'a SavedNamespace, Option<NamespaceBody>);
+
+/// Imports one namespace into a cluster that may be in use. Also returns the backup that it came from.
+pub(crate) async fn import(
+    client: &Client,
+    store: &Store,
+    request: &ImportRequest,
+    progress: &impl Progress,
+) -> Result<(Imported, Manifest)> {
+    let ImportRequest { source, name, .. } = request;
+    let catalog = Catalog::read(store).await?;
+    let own = client.status().await?.cluster;
+    let number = match request.backup {
+        Choice::Newest if catalog.newest(&own).is_ok() => {
+            Choice::NewestOf(own.clone()).among(&catalog)
+        }
+        _ => request.backup.among(&catalog),
+    }?;
+    let chain = catalog.chain(number)?;
+    let backup = &catalog.backups[&number];
+    let Some(saved) = find(backup, source) else {
+        let mut series = catalog.series(&backup.cluster);
+        match series.find(|other| find(other, source).is_some()) {
+            Some(other) => bail!(
+                "backup {number} has no namespace {source}; the newest that has it is `--backup {}`",
+                other.number
+            ),
+            None => bail!(
+                "no backup of the cluster {} has a namespace {source}",
+                backup.cluster
+            ),
+        }
+    };
+    let settings = request.settings.or(settings_of(saved));
+    ensure!(
+        settings.quota_bytes >= Some(saved.live_bytes.max(1)) && settings.retention_ms != Some(0),
+        "the retention must be above 0, and the quota must hold the backup's {} bytes",
+        saved.live_bytes
+    );
+    if let Some(existing) = look_up(client, name).await? {
+        if !is_unused(&existing) {
+            ensure!(
+                request.replace,
+                "the namespace {name} is in use (keys: {}); add --replace to discard its contents, or import under another name with `--source {source}`",
+                existing.keys
+            );
+            ensure!(
+                backup.cluster == own || !matches!(request.backup, Choice::Newest),
+                "the backups belong to another cluster (this one is {own}); add `--cluster {}` to use them",
+                backup.cluster
+            );
+            Reader::open(store, &chain, saved)?.digest().await?;
+        }
+        make_way(client, name, existing.id).await?;
+    }
+    let reader = Reader::open(store, &chain, saved)?;
+    let imported = copy(client, name, settings, (reader, saved.revision), progress).await?;
+    Ok((imported, backup.clone()))
+}
+
+/// Finds the namespaces that a new cluster still lacks. It fails if the cluster has other contents under one of
+/// their names, and changes nothing.
+pub(in crate::backup) async fn plan_restore<'a>(
+    client: &Client,
+    store: &'a Store,
+    chain: &[&'a Manifest],
+) -> Result<Vec<Step<'a>>> {
+    let Some(backup) = chain.last().filter(|backup| !backup.namespaces.is_empty()) else {
+        return Ok(Vec::new());
+    };
+    let listed = client
+        .namespaces()
+        .await
+        .context("the backup contains namespaces")?;
+    check_complete(&listed)?;
+    let mut steps = Vec::new();
+    for saved in &backup.namespaces {
+        let name = &saved.name;
+        match listed.namespaces.iter().find(|found| found.name == *name) {
+            Some(existing) if !is_unused(existing) => {
+                let conflict = || {
+                    format!(
+                        "the cluster already has a namespace {name}, which does not match the backup; drop it, or use `norikv namespace import`"
+                    )
+                };
+                // An interrupted restore may have written it.
+                let stored = Pages::new(client, name, KeysQuery::at(existing.first_revision));
+                let stored = stored.digest().await.with_context(conflict)?;
+                let wanted = Reader::open(store, chain, saved)?.digest().await?;
+                // Every new namespace begins empty, so that alone shows nothing.
+                ensure!(
+                    stored == wanted && (stored.keys > 0 || existing.keys == 0),
+                    conflict()
+                );
+            }
+            existing => steps.push((saved, existing.cloned())),
+        }
+    }
+    Ok(steps)
+}
+
+pub(in crate::backup) async fn restore_all(
+    client: &Client,
+    store: &Store,
+    chain: &[&Manifest],
+    steps: Vec<Step<'_>>,
+    progress: &impl Progress,
+) -> Result<()> {
+    for (saved, unused) in steps {
+        let name = &saved.name;
+        if let Some(unused) = unused {
+            make_way(client, name, unused.id).await?;
+        }
+        let source = (Reader::open(store, chain, saved)?, saved.revision);
+        let copied = copy(client, name, settings_of(saved), source, progress).await;
+        copied.with_context(|| format!("restoring the namespace {name}"))?;
+    }
+    Ok(())
+}
+
+async fn copy(
+    client: &Client,
+    name: &Name,
+    settings: SettingsBody,
+    (mut reader, revision): (Reader<'_>, u64),
+    progress: &impl Progress,
+) -> Result<Imported> {
+    let mut import = Import::begin(client, name, settings, &reader.leases().await?).await?;
+    while let Some(item) = reader.next().await? {
+        import.add(item).await?;
+        progress.keys(1);
+    }
+    import.open(revision).await
+}
+
+/// A namespace may have been above a quota that was lowered. Its keys must still fit.
+fn settings_of(saved: &SavedNamespace) -> SettingsBody {
+    SettingsBody::new(saved.quota_bytes.max(saved.live_bytes), saved.retention_ms)
+}

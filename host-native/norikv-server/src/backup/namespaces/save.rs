@@ -1,0 +1,236 @@
+//! Writes the namespaces of a cluster to a store.
+
+use std::collections::BTreeSet;
+
+use anyhow::{Context, Result};
+use norikv_api::namespaces::{InventoryBody, KeysQuery, Name, NamespaceBody};
+use norikv_client::{Client, Error};
+use norikv_types::ErrorKind;
+
+use super::parts::PartWriter;
+use super::{Parts, SavedNamespace};
+use crate::backup::names::ObjectNames;
+use crate::backup::run::OBJECT_BYTES;
+use crate::backup::{Manifest, Progress, Store};
+use crate::namespaces::{Pages, check_complete, key_after};
+
+/// The namespaces that a backup should contain.
+#[derive(Debug)]
+pub(in crate::backup) enum Listing {
+    Open(Vec<NamespaceBody>),
+    /// The token cannot tell whether there are any.
+    Forbidden,
+}
+
+struct Saver<'a, P> {
+    client: &'a Client,
+    store: &'a Store,
+    names: &'a ObjectNames,
+    progress: &'a P,
+}
+
+impl Listing {
+    pub(in crate::backup) fn namespaces(&self) -> &[NamespaceBody] {
+        match self {
+            Self::Open(namespaces) => namespaces,
+            Self::Forbidden => &[],
+        }
+    }
+}
+
+pub(in crate::backup) async fn list(client: &Client) -> Result<Listing> {
+    match client.namespaces().await {
+        Ok(mut listed) => {
+            check_complete(&listed)?;
+            listed.namespaces.retain(|namespace| namespace.open);
+            Ok(Listing::Open(listed.namespaces))
+        }
+        Err(Error::Refused(body)) if body.code == ErrorKind::Forbidden => Ok(Listing::Forbidden),
+        // The node has an older release, or the cluster is below version 6.
+        Err(Error::Refused(body))
+            if matches!(body.code, ErrorKind::Invalid | ErrorKind::NotFound) =>
+        {
+            Ok(Listing::Open(Vec::new()))
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Saves the `listed` namespaces that still exist, as changes since `base` where that is possible.
+pub(in crate::backup) async fn save_all(
+    client: &Client,
+    store: &Store,
+    listed: &[NamespaceBody],
+    base: Option<&Manifest>,
+    progress: &impl Progress,
+) -> Result<Vec<SavedNamespace>> {
+    let names = &ObjectNames::draw()?;
+    let saver = Saver {
+        client,
+        store,
+        names,
+        progress,
+    };
+    let result = saver
+        .save_all(listed, base.map_or(&[], |base| &base.namespaces))
+        .await;
+    // Failed attempts have left parts behind.
+    let used = result.iter().flatten().flat_map(SavedNamespace::objects);
+    let used = BTreeSet::from_iter(used.map(|(object, _)| &object.name));
+    let taken = names.taken();
+    let _left_to_prune = store
+        .delete_all(taken.iter().filter(|name| !used.contains(name)))
+        .await;
+    result
+}
+
+impl<P: Progress> Saver<'_, P> {
+    async fn save_all(
+        &self,
+        listed: &[NamespaceBody],
+        bases: &[SavedNamespace],
+    ) -> Result<Vec<SavedNamespace>> {
+        let mut saved = Vec::new();
+        for namespace in listed {
+            let name = &namespace.name;
+            let base = bases.iter().find(|base| base.name == *name);
+            if let Some(unchanged) = base.and_then(|base| unchanged(namespace, base)) {
+                saved.push(unchanged);
+            } else {
+                let result = self.save_with_retries(name, base).await;
+                saved.extend(result.with_context(|| format!("backing up the namespace {name}"))?);
+            }
+        }
+        Ok(saved)
+    }
+
+    /// Returns `None` if the namespace has been dropped.
+    async fn save_with_retries(
+        &self,
+        name: &Name,
+        base: Option<&SavedNamespace>,
+    ) -> Result<Option<SavedNamespace>> {
+        let mut attempts = 1;
+        loop {
+            let inventory = match self.client.namespace_inventory(name).await {
+                Err(error) if is_gone(&error) => return Ok(None),
+                inventory => inventory?,
+            };
+            match self.save(name, &inventory, base).await {
+                Err(error) if error.downcast_ref().is_some_and(is_gone) => {
+                    if attempts == ATTEMPTS {
+                        return Err(error.context(
+                            "its history is compacted faster than it can be copied; compact less often, or raise its quota and retention",
+                        ));
+                    }
+                    attempts += 1;
+                }
+                result => return result.map(Some),
+            }
+        }
+    }
+
+    async fn save(
+        &self,
+        name: &Name,
+        inventory: &InventoryBody,
+        base: Option<&SavedNamespace>,
+    ) -> Result<SavedNamespace> {
+        let revision = inventory.revision;
+        let mut leases = self.writer(OBJECT_BYTES);
+        leases.write(&inventory.leases).await?;
+        let leases = leases.finish().await?;
+        let base = base.filter(|base| base.is_continued_by(inventory.id, inventory.first_revision));
+        let parts = if let Some(base) = base {
+            let (mut keys, mut values) =
+                (self.writer(OBJECT_BYTES), self.writer(CHANGES_PART_BYTES));
+            self.copy_changes(name, (base.revision, revision), &mut keys, &mut values)
+                .await?;
+            Parts::Changes {
+                leases,
+                keys: keys.finish().await?,
+                values: values.finish().await?,
+            }
+        } else {
+            let mut values = self.writer(OBJECT_BYTES);
+            self.copy(name, KeysQuery::at(revision), &mut values)
+                .await?;
+            Parts::Full {
+                leases,
+                values: values.finish().await?,
+            }
+        };
+        Ok(SavedNamespace {
+            name: name.clone(),
+            id: inventory.id,
+            first_revision: inventory.first_revision,
+            revision,
+            keys: inventory.keys,
+            leases: inventory.leases.len() as u64,
+            live_bytes: inventory.live_bytes,
+            quota_bytes: inventory.quota_bytes,
+            retention_ms: inventory.retention_ms,
+            parts,
+        })
+    }
+
+    /// Asks for the changed values of one page of keys at a time, so that no request scans more than that.
+    async fn copy_changes(
+        &self,
+        name: &Name,
+        (since, revision): (u64, u64),
+        keys: &mut PartWriter<'_>,
+        values: &mut PartWriter<'_>,
+    ) -> Result<()> {
+        let mut listing = KeysQuery::at(revision);
+        listing.keys_only = true;
+        let mut pages = Pages::new(self.client, name, listing);
+        while let Some(items) = pages.next().await? {
+            keys.write(&items).await?;
+            let mut changed = items.iter().filter(|item| item.mod_revision > since);
+            if let Some(first) = changed.next() {
+                let last = changed.next_back().unwrap_or(first);
+                let mut query = KeysQuery::at(revision);
+                (query.from, query.to) = (Some(first.key.clone()), Some(key_after(&last.key)));
+                query.changed_after = since;
+                self.copy(name, query, values).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn copy(&self, name: &Name, query: KeysQuery, values: &mut PartWriter<'_>) -> Result<()> {
+        let mut pages = Pages::new(self.client, name, query);
+        while let Some(items) = pages.next().await? {
+            values.write(&items).await?;
+            self.progress.keys(items.len() as u64);
+        }
+        Ok(())
+    }
+
+    const fn writer(&self, part_bytes: usize) -> PartWriter<'_> {
+        PartWriter::new(self.store, self.names, part_bytes)
+    }
+}
+
+/// A lease without keys comes and goes without a new revision. Their number catches most such changes.
+fn unchanged(now: &NamespaceBody, base: &SavedNamespace) -> Option<SavedNamespace> {
+    let is_unchanged = base.is_continued_by(now.id, now.first_revision)
+        && (base.revision, base.leases) == (now.revision, now.leases);
+    is_unchanged.then(|| SavedNamespace {
+        name: base.name.clone(),
+        quota_bytes: now.quota_bytes,
+        retention_ms: now.retention_ms,
+        parts: Parts::Unchanged,
+        ..*base
+    })
+}
+
+/// Whether the namespace was dropped, is being replaced, or no longer has the wanted revision.
+fn is_gone(error: &Error) -> bool {
+    matches!(error, Error::Refused(body) if matches!(body.code, ErrorKind::NotFound | ErrorKind::PreconditionFailed))
+}
+
+const ATTEMPTS: u32 = 3;
+/// A restore holds one such part of each backup of the chain in memory.
+const CHANGES_PART_BYTES: usize = 512 << 10;

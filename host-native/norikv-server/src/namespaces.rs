@@ -1,0 +1,53 @@
+//! Copies the contents of namespaces: out of a cluster, into one, and to and from etcd.
+//!
+//! **Invariant: a copy holds its source at one revision.** It is read back and compared before it counts as
+//! done.
+
+mod digest;
+pub(crate) mod etcd;
+mod import;
+mod pages;
+
+use anyhow::{Result, bail};
+use norikv_api::namespaces::{Name, NamespaceBody, NamespaceChangeBody, NamespacesBody};
+use norikv_client::Client;
+
+pub(crate) use self::digest::Digest;
+pub(crate) use self::import::{Import, Imported};
+pub(crate) use self::pages::{Pages, key_after};
+
+/// The namespace `name`, if it exists.
+pub(crate) async fn look_up(client: &Client, name: &Name) -> Result<Option<NamespaceBody>> {
+    let listed = client.namespaces().await?;
+    match listed.namespaces.iter().find(|found| found.name == *name) {
+        Some(found) => Ok(Some(found.clone())),
+        None => check_complete(&listed).map(|()| None),
+    }
+}
+
+pub(crate) fn check_complete(listed: &NamespacesBody) -> Result<()> {
+    let Some(first) = listed.unavailable_groups.first() else {
+        return Ok(());
+    };
+    bail!(
+        "the list of namespaces is incomplete, because group {first} did not respond ({} in all); see `norikv cluster status`",
+        listed.unavailable_groups.len()
+    )
+}
+
+/// Whether an import may replace it without asking: no client can have stored anything in it.
+pub(crate) const fn is_unused(namespace: &NamespaceBody) -> bool {
+    let is_empty = namespace.keys == 0 && namespace.leases == 0;
+    !namespace.open || is_empty && namespace.revision == namespace.first_revision
+}
+
+/// Deletes a namespace, but leaves its tokens for the one that takes its place.
+pub(crate) async fn make_way(client: &Client, name: &Name, id: u64) -> Result<()> {
+    let change = NamespaceChangeBody::Drop {
+        name: name.clone(),
+        id,
+        keep_tokens: true,
+    };
+    client.change_namespace(&change).await?;
+    Ok(())
+}

@@ -1,0 +1,125 @@
+//! Moves the contents of an etcd cluster into a namespace, and back.
+
+mod connection;
+mod export;
+mod messages;
+
+use anyhow::{Result, ensure};
+use futures::{StreamExt, TryStreamExt, stream};
+use norikv_api::namespaces::{KeyValueBody, LeaseBody, Name, SettingsBody};
+use norikv_client::Client;
+
+pub(crate) use self::connection::Etcd;
+pub(crate) use self::export::export;
+use self::messages::{
+    LeaseId, LeaseLeasesResponse, LeaseTimeToLiveResponse, RangeRequest, RangeResponse,
+};
+use super::{Import, Imported, is_unused, key_after, look_up, make_way};
+use crate::backup::Progress;
+
+/// Copies all keys and leases of `etcd` into the namespace `name`, which must be new or unused.
+///
+/// # Errors
+/// Fails if etcd changes meanwhile, since the copy would silently lack those writes.
+pub(crate) async fn import(
+    etcd: &Etcd,
+    client: &Client,
+    name: &Name,
+    mut settings: SettingsBody,
+    progress: &impl Progress,
+) -> Result<Imported> {
+    let (revision, _) = revision_and_count(etcd).await?;
+    let leases = leases(etcd).await?;
+    if let Some(existing) = look_up(client, name).await? {
+        ensure!(
+            is_unused(&existing),
+            "the namespace {name} is in use; choose another name, or drop it first"
+        );
+        settings = settings.or(SettingsBody::new(
+            existing.quota_bytes,
+            existing.retention_ms,
+        ));
+        make_way(client, name, existing.id).await?;
+    }
+    let mut import = Import::begin(client, name, settings, &leases).await?;
+    let mut pages = EtcdPages::new(etcd, revision);
+    while let Some((current, items)) = pages.next().await? {
+        check_unchanged(revision, current)?;
+        progress.keys(items.len() as u64);
+        for item in items {
+            import.add(item).await?;
+        }
+    }
+    import.flush().await?;
+    check_unchanged(revision, revision_and_count(etcd).await?.0)?;
+    import.open(revision).await
+}
+
+/// Reads all keys of etcd at one revision.
+struct EtcdPages<'a> {
+    etcd: &'a Etcd,
+    /// `None` after the last page.
+    next: Option<RangeRequest>,
+}
+
+impl<'a> EtcdPages<'a> {
+    fn new(etcd: &'a Etcd, revision: u64) -> Self {
+        let first = RangeRequest {
+            revision,
+            limit: PAGE_KEYS,
+            ..RangeRequest::all()
+        };
+        Self {
+            etcd,
+            next: Some(first),
+        }
+    }
+
+    /// etcd's current revision, and the next keys.
+    async fn next(&mut self) -> Result<Option<(u64, Vec<KeyValueBody>)>> {
+        let Some(mut request) = self.next.take() else {
+            return Ok(None);
+        };
+        let page: RangeResponse = self.etcd.call("KV/Range", &request).await?;
+        if let Some(last) = page.kvs.last().filter(|_| page.more) {
+            request.key = key_after(&last.key);
+            self.next = Some(request);
+        }
+        let items = page.kvs.into_iter().map(Into::into).collect();
+        Ok(Some((page.header.revision, items)))
+    }
+}
+
+async fn revision_and_count(etcd: &Etcd) -> Result<(u64, u64)> {
+    let request = RangeRequest {
+        count_only: true,
+        ..RangeRequest::all()
+    };
+    let response: RangeResponse = etcd.call("KV/Range", &request).await?;
+    Ok((response.header.revision, response.count))
+}
+
+async fn leases(etcd: &Etcd) -> Result<Vec<LeaseBody>> {
+    let listed: LeaseLeasesResponse = etcd.call("Lease/LeaseLeases", &()).await?;
+    let describe = async |lease: LeaseId| {
+        let state: LeaseTimeToLiveResponse = etcd.call("Lease/LeaseTimeToLive", &lease).await?;
+        anyhow::Ok(LeaseBody::new(lease.id, state.granted_ttl))
+    };
+    let described = stream::iter(listed.leases).map(describe);
+    let mut leases: Vec<_> = described.buffered(CONCURRENT_CALLS).try_collect().await?;
+    // This one has ended since the list was made. If it had keys, the revision has changed too.
+    leases.retain(|lease| lease.ttl > 0);
+    Ok(leases)
+}
+
+fn check_unchanged(revision: u64, current: u64) -> Result<()> {
+    ensure!(
+        current == revision,
+        "etcd changed during the import, from revision {revision} to {current}; stop its clients, wait for their leases to expire, and import again"
+    );
+    Ok(())
+}
+
+/// As many as Kubernetes asks for. etcd cannot limit a page by its size.
+const PAGE_KEYS: u64 = 500;
+const CONCURRENT_CALLS: usize = 32;

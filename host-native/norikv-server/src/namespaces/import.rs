@@ -1,0 +1,147 @@
+//! Fills a new namespace.
+//!
+//! **Invariant: clients see all of an import or nothing.** The namespace rejects them until its last step. An
+//! interrupted import leaves it in that state, and the next one replaces it.
+
+use anyhow::{Context, Result, bail};
+use norikv_api::namespaces::{
+    KeyValueBody, KeysQuery, LeaseBody, Name, NamespaceChangeBody, SettingsBody,
+};
+use norikv_client::Client;
+use serde::Serialize;
+
+use super::{Digest, Pages, make_way};
+use crate::output;
+
+/// An import in progress.
+pub(crate) struct Import<'a> {
+    client: &'a Client,
+    name: &'a Name,
+    id: u64,
+    loads: u64,
+    leases: u64,
+    /// The keys for the next load, and their size.
+    batch: Vec<KeyValueBody>,
+    batch_bytes: usize,
+    digest: Digest,
+}
+
+/// A complete import.
+#[derive(Debug, Serialize)]
+pub(crate) struct Imported {
+    pub(crate) name: Name,
+    pub(crate) keys: u64,
+    pub(crate) leases: u64,
+    /// The revision at which the namespace has opened.
+    pub(crate) revision: u64,
+}
+
+impl<'a> Import<'a> {
+    /// Creates the namespace with its `leases`. No open one may have the name.
+    pub(crate) async fn begin(
+        client: &'a Client,
+        name: &'a Name,
+        settings: SettingsBody,
+        leases: &[LeaseBody],
+    ) -> Result<Self> {
+        let create = NamespaceChangeBody::Create {
+            name: name.clone(),
+            settings,
+            loading: true,
+        };
+        let created = client.change_namespace(&create).await?;
+        let mut import = Self {
+            client,
+            name,
+            id: created
+                .id
+                .context("the node did not return the namespace's id")?,
+            loads: 0,
+            leases: leases.len() as u64,
+            batch: Vec::new(),
+            batch_bytes: 0,
+            digest: Digest::default(),
+        };
+        for leases in leases.chunks(BATCH_ITEMS) {
+            import.load(leases.to_vec(), Vec::new()).await?;
+        }
+        Ok(import)
+    }
+
+    /// Adds a key. Keys must ascend.
+    pub(crate) async fn add(&mut self, item: KeyValueBody) -> Result<()> {
+        let bytes = item.key.len() + item.value.len();
+        if self.batch.len() == BATCH_ITEMS || self.batch_bytes + bytes > BATCH_BYTES {
+            self.flush().await?;
+        }
+        self.digest.add(&item);
+        self.batch_bytes += bytes;
+        self.batch.push(item);
+        Ok(())
+    }
+
+    /// Sends the keys that are still in memory.
+    pub(crate) async fn flush(&mut self) -> Result<()> {
+        let Some(first) = self.batch.first() else {
+            return Ok(());
+        };
+        let context = format!("importing the keys from {} on", output::excerpt(&first.key));
+        self.batch_bytes = 0;
+        let keys = std::mem::take(&mut self.batch);
+        self.load(Vec::new(), keys).await.context(context)
+    }
+
+    /// Opens the namespace above the `revision` of its source, and compares it with what was added.
+    pub(crate) async fn open(mut self, revision: u64) -> Result<Imported> {
+        self.flush().await?;
+        let Self {
+            client,
+            name,
+            id,
+            loads,
+            ..
+        } = self;
+        let open = NamespaceChangeBody::Open {
+            name: name.clone(),
+            id,
+            loads,
+            revision,
+        };
+        client.change_namespace(&open).await?;
+        let unverified = || format!("{name} is imported and open, but could not be read back");
+        let inventory = client
+            .namespace_inventory(name)
+            .await
+            .with_context(unverified)?;
+        // Clients and expiring leases may have changed it since its first revision.
+        let revision = inventory.first_revision;
+        let stored = Pages::new(client, name, KeysQuery::at(revision)).digest();
+        if stored.await.with_context(unverified)? != self.digest {
+            make_way(client, name, id).await?;
+            bail!("the copy differed from its source, so {name} was dropped; import it again");
+        }
+        Ok(Imported {
+            name: name.clone(),
+            keys: self.digest.keys,
+            leases: self.leases,
+            revision,
+        })
+    }
+
+    async fn load(&mut self, leases: Vec<LeaseBody>, keys: Vec<KeyValueBody>) -> Result<()> {
+        let load = NamespaceChangeBody::Load {
+            name: self.name.clone(),
+            id: self.id,
+            number: self.loads,
+            leases,
+            keys,
+        };
+        self.client.change_namespace(&load).await?;
+        self.loads += 1;
+        Ok(())
+    }
+}
+
+/// Both are below the limits of a load, so that only a single key can be too large.
+const BATCH_ITEMS: usize = 4_096;
+const BATCH_BYTES: usize = 1 << 20;

@@ -1,0 +1,192 @@
+//! Backups of namespaces.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+
+use super::{JsonClient, assert_fails, b64, run};
+use crate::cluster::Cluster;
+use crate::output_text;
+
+fn manifest(store: &Path, number: u64) -> Value {
+    let text = fs::read_to_string(store.join(format!("backups/{number:010}.json"))).unwrap();
+    serde_json::from_str(text.lines().next().unwrap()).unwrap()
+}
+
+fn first_part(store: &Path, parts: &Value) -> PathBuf {
+    store.join(parts[0]["name"].as_str().unwrap())
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn every_backup_of_a_chain_restores_its_own_state() {
+    let (cluster, folder) = (Cluster::start(), tempfile::tempdir().unwrap());
+    let (client, store) = (JsonClient::new(&cluster, ""), folder.path().display());
+    let mut states = Vec::new();
+    let mut back_up = || {
+        run(&cluster, &format!("backup create {store}"));
+        states.push(client.contents());
+    };
+    // Several pages and parts, and keys that a query must escape.
+    for number in 0..12 {
+        client.put(
+            &format!("large/{number}"),
+            &format!("{number:04}").repeat(125_000),
+        );
+    }
+    for key in ["\0", "a+b &%", "empty", "\u{10ffff}"] {
+        client.put(key, "");
+    }
+    client.call("lease/grant", &json!({ "ID": -7, "TTL": 600 }));
+    client.call("kv/put", &json!({ "key": b64("leased"), "lease": -7 }));
+    back_up();
+    client.put("a+b &%", "changed");
+    client.put("large/3", "small");
+    client.call("kv/deleterange", &json!({ "key": b64("large/4") }));
+    client.call("kv/compaction", &json!({ "revision": client.revision() }));
+    back_up();
+    back_up();
+    client.put("large/4", "again");
+    client.put("large/3", "smaller");
+    back_up();
+
+    let parts = |number| manifest(folder.path(), number)["namespaces"][0]["parts"].take();
+    assert_eq!(parts(2)["changes"]["values"][0]["keys"], 2);
+    assert_eq!(parts(3), "unchanged");
+    run(&cluster, &format!("backup prune {store} --keep 1"));
+    run(&cluster, &format!("backup verify {store}"));
+    for (number, state) in (1..).zip(&states) {
+        let name = format!("copy-{number}");
+        run(
+            &cluster,
+            &format!(
+                "namespace import {name} --from-backup {store} --backup {number} --source default"
+            ),
+        );
+        let copy = JsonClient::new(&cluster, &format!("{name}:"));
+        assert!(copy.contents() == *state, "backup {number}");
+        assert!(copy.revision() > client.revision());
+        assert_eq!(
+            copy.call("lease/timetolive", &json!({ "ID": -7 }))["grantedTTL"],
+            "600"
+        );
+    }
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn replacing_needs_a_flag_and_a_sound_backup_and_keeps_the_tokens() {
+    let (cluster, folder) = (Cluster::start(), tempfile::tempdir().unwrap());
+    let (client, store) = (JsonClient::new(&cluster, ""), folder.path().display());
+    run(
+        &cluster,
+        "token create app --scope write --namespace default",
+    );
+    client.put("k", "saved");
+    let saved = client.contents();
+    run(&cluster, &format!("backup create {store}"));
+    client.put("later", "lost");
+    let (current, revision) = (client.contents(), client.revision());
+
+    let import = format!("namespace import default --from-backup {store}");
+    assert_fails(&cluster, &import, "add --replace");
+    let values = &manifest(folder.path(), 1)["namespaces"][0]["parts"]["full"]["values"];
+    let part = first_part(folder.path(), values);
+    let sound = fs::read(&part).unwrap();
+    fs::write(&part, &sound[1..]).unwrap();
+    assert_fails(&cluster, &format!("{import} --replace"), "is corrupt");
+    assert_fails(&cluster, &format!("backup verify {store}"), "is corrupt");
+    assert_eq!(client.contents(), current);
+
+    // An interrupted import is closed to clients, and the next one needs no flag.
+    assert_fails(
+        &cluster,
+        &format!("namespace import other --source default --from-backup {store}"),
+        "is corrupt",
+    );
+    let other = JsonClient::new(&cluster, "other:");
+    let error = other.call("kv/range", &json!({ "key": b64("k") }));
+    assert!(
+        error["message"]
+            .as_str()
+            .unwrap()
+            .contains("being imported"),
+        "{error}"
+    );
+    fs::write(&part, sound).unwrap();
+    run(
+        &cluster,
+        &format!("namespace import other --source default --from-backup {store}"),
+    );
+    assert_eq!(other.contents(), saved);
+
+    run(&cluster, &format!("{import} --replace"));
+    assert_eq!(client.contents(), saved);
+    assert!(client.revision() > revision);
+    assert!(run(&cluster, "token list").contains("app"));
+    let resume = json!({ "create_request": { "key": b64("k"), "start_revision": revision + 1 } });
+    let mut events = client.open("watch", resume.to_string().as_bytes());
+    assert_eq!(events.next()["created"], true);
+    assert!(events.next()["compact_revision"].is_string());
+
+    // The keys have their old revisions, so only a full copy can follow.
+    run(&cluster, &format!("backup create {store}"));
+    assert!(manifest(folder.path(), 2)["namespaces"][0]["parts"]["full"].is_object());
+    run(&cluster, "namespace drop other --yes");
+    run(&cluster, &format!("backup create {store}"));
+    assert_fails(
+        &cluster,
+        &format!("namespace import other --from-backup {store}"),
+        "`--backup 2`",
+    );
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn restore_of_a_cluster_includes_its_namespaces_and_overwrites_none() {
+    let (old, folder) = (Cluster::start(), tempfile::tempdir().unwrap());
+    let store = folder.path().to_str().unwrap();
+    run(&old, "namespace drop default --yes");
+    run(&old, "put native value");
+    run(&old, &format!("backup create {store}"));
+    run(&old, "namespace create default");
+    run(&old, "namespace create prod --quota 1MiB");
+    JsonClient::new(&old, "").put("k", "of default");
+    let prod = JsonClient::new(&old, "prod:");
+    prod.put("k", &"v".repeat(900_000));
+    let output = old.run(&["doctor"]);
+    assert!(
+        output_text(&output).contains("namespace set prod --quota"),
+        "{}",
+        output_text(&output)
+    );
+    run(&old, "namespace set prod --quota 3MiB");
+    assert!(!output_text(&old.run(&["doctor"])).contains("namespace set"));
+    run(&old, &format!("backup create {store}"));
+    let [first, second] = [1, 2].map(|number| manifest(folder.path(), number));
+    assert_eq!(
+        [&first["format"], &second["format"], &second["since"]],
+        [&json!(1), &json!(2), &Value::Null]
+    );
+
+    let new = Cluster::start_with(
+        tempfile::tempdir().unwrap(),
+        &["--nodes", "1", "--after-backup", store],
+    );
+    let restore = format!("backup restore {store}");
+    run(&new, "namespace create prod");
+    JsonClient::new(&new, "prod:").put("k", "in use");
+    assert_fails(&new, &restore, "already has a namespace prod");
+    assert!(!new.run(&["get", "native"]).status.success());
+    run(&new, "namespace drop prod --yes");
+    for _attempt in 0..2 {
+        run(&new, &restore);
+        for login in ["", "prod:"] {
+            let [restored, original] =
+                [&new, &old].map(|cluster| JsonClient::new(cluster, login).contents());
+            assert!(restored == original, "{login}");
+        }
+    }
+    assert!(run(&new, "namespace list").contains("3.00 MiB"));
+}

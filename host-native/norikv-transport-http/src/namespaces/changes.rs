@@ -1,0 +1,122 @@
+//! Creates, configures, loads and drops namespaces.
+
+use std::time::Duration;
+
+use norikv_api::namespaces::{ChangedBody, NamespaceChangeBody, SettingsBody};
+use norikv_frontend::{Guarded, Service};
+use norikv_placement::MapChange;
+use norikv_protocol::namespace::{Action, Load, Name, Read, Rejection, Reply, Settings, Write};
+use norikv_protocol::{Answer, Call, Failure};
+use norikv_types::{ErrorKind, GroupId, LogIndex};
+
+use super::{call, failure_of, reply_in, unexpected_answer};
+
+pub(super) async fn apply<S: Service>(
+    service: &Guarded<S>,
+    change: NamespaceChangeBody,
+    timeout: Duration,
+) -> Result<ChangedBody, Failure> {
+    service.authorize(&Call::ListNamespaces(GroupId(0)))?;
+    let status_of = async |name| call(service, name, Action::Read(Read::Status), timeout).await;
+    let (name, write) = match &change {
+        NamespaceChangeBody::Create {
+            name,
+            settings,
+            loading,
+        } => {
+            let settings = checked(*settings, Settings::default())?;
+            (
+                name,
+                Write::Create {
+                    settings,
+                    is_loading: *loading,
+                },
+            )
+        }
+        NamespaceChangeBody::Configure { name, settings } => {
+            let Reply::Status(status) = reply_in(name, status_of(name).await?)? else {
+                return Err(unexpected_answer());
+            };
+            (name, Write::Configure(checked(*settings, status.settings)?))
+        }
+        NamespaceChangeBody::Load {
+            name,
+            id,
+            number,
+            leases,
+            keys,
+        } => {
+            let mut load = Load::default();
+            (load.id, load.number) = (LogIndex(*id), *number);
+            load.leases = leases.iter().map(|lease| (lease.id, lease.ttl)).collect();
+            load.keys = keys.iter().cloned().map(Into::into).collect();
+            (name, Write::Load(load))
+        }
+        NamespaceChangeBody::Open {
+            name,
+            id,
+            loads,
+            revision,
+        } => (
+            name,
+            Write::Open {
+                id: LogIndex(*id),
+                loads: *loads,
+                revision: *revision,
+            },
+        ),
+        NamespaceChangeBody::Drop {
+            name,
+            id,
+            keep_tokens,
+        } => {
+            match status_of(name).await?.result {
+                Ok(Reply::Status(status)) if status.id.0 == *id => {}
+                // A retry: the response to the first attempt was lost.
+                Err(Rejection::NotFound) => return Ok(ChangedBody::default()),
+                _ => return Err(failure_of(name, Rejection::Outdated)),
+            }
+            // The tokens go first. If the request is interrupted, none is left to reach a successor.
+            if !keep_tokens {
+                revoke_tokens(service, name, timeout).await?;
+            }
+            (name, Write::Drop { id: LogIndex(*id) })
+        }
+        _ => return Err(Failure::refused(ErrorKind::Invalid, "unknown change")),
+    };
+    let response = call(service, name, Action::Write(write), timeout).await?;
+    let mut body = ChangedBody::default();
+    if let Reply::Status(created) = reply_in(name, response)? {
+        body.id = Some(created.id.0);
+    }
+    Ok(body)
+}
+
+fn checked(changes: SettingsBody, current: Settings) -> Result<Settings, Failure> {
+    if [changes.quota_bytes, changes.retention_ms].contains(&Some(0)) {
+        let message = "the quota and the retention must be above 0";
+        return Err(Failure::refused(ErrorKind::Invalid, message));
+    }
+    Ok(changes.over(current))
+}
+
+async fn revoke_tokens<S: Service>(
+    service: &Guarded<S>,
+    name: &Name,
+    timeout: Duration,
+) -> Result<(), Failure> {
+    if service.is_map_stale() {
+        let message = "this node's list of tokens may be stale; try another node";
+        return Err(Failure::refused(ErrorKind::NoLeader, message));
+    }
+    // Each change returns the current map, which may have a newer token than this node's copy.
+    let mut next = Call::Map;
+    while let Answer::Map(map) = service.call(next, timeout).await? {
+        let mut tokens = map.access.tokens.iter();
+        match tokens.find(|token| token.namespace() == Some(name.as_str())) {
+            Some(token) => next = Call::ChangeMap(MapChange::RevokeToken(token.id)),
+            None => return Ok(()),
+        }
+    }
+    Err(unexpected_answer())
+}
