@@ -11,9 +11,15 @@ jobs:
   binaries:
     strategy:
       matrix:
-        runner: [ubuntu-22.04, ubuntu-22.04-arm]
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
+    # A binary needs at least the glibc of its build, here 2.34, whatever the runner has.
+    container: almalinux:9
     steps:
+      - run: dnf install -y findutils gcc git-core gzip tar
+      - run: |
+          curl --proto '=https' -sSf https://sh.rustup.rs | sh -s -- -y --profile minimal
+          echo "$HOME/.cargo/bin" >>"$GITHUB_PATH"
       - uses: actions/checkout@v4
       # Each alone, so that neither gets the other's features.
       - run: cargo build --release --locked -p norikv-edge
@@ -24,26 +30,11 @@ jobs:
           name: binaries-${{ matrix.runner }}
           path: norikv-*.tar.gz
 
-  site:
-    runs-on: ubuntu-24.04
-    steps:
-      - uses: actions/checkout@v4
-      - uses: ./.github/actions/tools
-      - run: cargo xtask web --release --build-only
-      - run: cargo xtask docs --build-only
-      # The manual, with the page in demo/.
-      - uses: actions/upload-pages-artifact@v3
-        with:
-          path: target/site/html
-
   publish:
-    needs: [binaries, site]
+    needs: binaries
     runs-on: ubuntu-24.04
     permissions:
       contents: write
-      id-token: write
-      pages: write
-    environment: github-pages
     steps:
       - uses: actions/download-artifact@v4
         with:
@@ -54,4 +45,3 @@ jobs:
         env:
           GH_REPO: ${{ github.repository }}
           GH_TOKEN: ${{ github.token }}
-      - uses: actions/deploy-pages@v4
