@@ -1,4 +1,4 @@
-"""Runs the acceptance scripts for etcd's API against five nodes with TLS, two of which lack each replica."""
+"""Runs the acceptance scripts against five nodes with TLS, two of which lack each replica."""
 
 import argparse
 import os
@@ -41,7 +41,9 @@ class Acceptance:
         command = [directory / "norikv", f"--data-dir={directory / 'dev'}", "dev"]
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as dev:
             try:
-                printed = (re.search(r"etcdctl --endpoints (\S+)", line) for line in dev.stdout or [])
+                printed = (
+                    re.search(r"etcdctl --endpoints (\S+)", line) for line in dev.stdout or []
+                )
                 return self.run("apps", [next(filter(None, printed))[1]], {})
             finally:
                 dev.terminate()
@@ -71,7 +73,10 @@ def scenarios(test: Acceptance) -> dict[str, Callable[[], bool]]:
         "apps-dev": test.apps_on_dev,
         "patroni-certificate": partial(test.with_certificate, "patroni", fault="kill"),
         "patroni-password": partial(test.with_password, "patroni", fault="kill"),
-        **{f"kubernetes-{fault}": partial(test.with_certificate, "kubernetes", fault=fault) for fault in faults},
+        **{
+            f"kubernetes-{fault}": partial(test.with_certificate, "kubernetes", fault=fault)
+            for fault in faults
+        },
     }
 
 

@@ -1,7 +1,7 @@
 """Five nodes from `norikv init`, and their faults.
 
-All state is in the cluster's directory, so the acceptance scripts can run this file to create a namespace or to
-inject a fault:  cluster.py DIRECTORY fresh | FAULT NAMESPACE
+All state is in the cluster's directory, so the acceptance scripts can run this file to create a
+namespace or to inject a fault:  cluster.py DIRECTORY fresh | FAULT NAMESPACE
 """
 
 import contextlib
@@ -133,7 +133,11 @@ def free_ports(count: int) -> list[int]:
     ports: set[int] = set()
     while len(ports) < count:
         port = 10_000 + secrets.randbelow(20_000)
-        with contextlib.suppress(OSError), socket.socket() as tcp, socket.socket(type=socket.SOCK_DGRAM) as udp:
+        with (
+            contextlib.suppress(OSError),
+            socket.socket() as tcp,
+            socket.socket(type=socket.SOCK_DGRAM) as udp,
+        ):
             tcp.bind(("127.0.0.1", port))
             udp.bind(("127.0.0.1", port))
             ports.add(port)

@@ -1,7 +1,7 @@
-"""Moves a Kubernetes control plane from etcd to NoriKV, through a backup and a restore, and back to etcd.
+"""Moves a Kubernetes control plane from etcd to NoriKV, restores it there, and moves it back.
 
-usage: migration.py DIRECTORY, which is that of a running `Cluster`. `acceptance.py` puts the acceptance scripts on
-the path, since they install the programs.
+usage: migration.py DIRECTORY, which is that of a running `Cluster`. `acceptance.py` puts the
+acceptance scripts on the path, since they install the programs.
 """
 
 import json
@@ -13,8 +13,9 @@ from pathlib import Path
 from subprocess import Popen
 from typing import Any
 
-from cluster import Cluster
 from support.common import Suite, conda, equal, etcd_programs, free_port, open_url, run, wait_for
+
+from cluster import Cluster
 
 OBJECTS = 5_000
 CONFIG_MAPS = "/api/v1/namespaces/default/configmaps"
@@ -47,8 +48,13 @@ class ControlPlane:
             --endpoint-reconciler-type=none --cert-dir=certificates --token-auth-file=tokens
             --service-account-issuer=https://localhost --service-account-key-file=account.key
             --service-account-signing-key-file=account.key --service-cluster-ip-range=10.0.0.0/24"""
-        self.process = self.suite.start("apiserver", self.programs / "kube-apiserver", *etcd_flags, *flags.split())
-        wait_for("the API server", lambda: self.request("GET", "/readyz") and self.request("GET", CONFIG_MAPS))
+        self.process = self.suite.start(
+            "apiserver", self.programs / "kube-apiserver", *etcd_flags, *flags.split()
+        )
+        wait_for(
+            "the API server",
+            lambda: self.request("GET", "/readyz") and self.request("GET", CONFIG_MAPS),
+        )
 
     def stop(self) -> None:
         if self.process:
@@ -58,7 +64,9 @@ class ControlPlane:
         headers = {"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"}
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-        with open_url(f"https://127.0.0.1:{self.port}{path}", body, method, headers, context) as response:
+        with open_url(
+            f"https://127.0.0.1:{self.port}{path}", body, method, headers, context
+        ) as response:
             text = response.read()
             assert response.status < 300, f"{method} {path}: {response.status} {text[:400]}"
             return text
@@ -67,11 +75,18 @@ class ControlPlane:
         return json.loads(self.request("GET", path))["items"]
 
     def create(self, name: str) -> None:
-        self.request("POST", CONFIG_MAPS, {"metadata": {"name": name}, "data": {"value": secrets.token_hex(500)}})
+        self.request(
+            "POST",
+            CONFIG_MAPS,
+            {"metadata": {"name": name}, "data": {"value": secrets.token_hex(500)}},
+        )
 
     def objects(self, query: str = "") -> dict[str, tuple[str, str]]:
         listed = self.items(CONFIG_MAPS + query)
-        return {item["metadata"]["name"]: (item["metadata"]["uid"], item["data"]["value"]) for item in listed}
+        return {
+            item["metadata"]["name"]: (item["metadata"]["uid"], item["data"]["value"])
+            for item in listed
+        }
 
     def check_controllers(self) -> None:
         """Scales a deployment up and down, which needs working watches."""
@@ -82,7 +97,15 @@ class ControlPlane:
             "--controllers=deployment,replicaset,garbagecollector,serviceaccount",
         )
         kubectl = [self.programs / "kubectl", "--kubeconfig=kubeconfig", "--cache-dir=cache"]
-        run(*kubectl, "create", "deployment", "web", "--image=none", "--replicas=5", cwd=self.suite.directory)
+        run(
+            *kubectl,
+            "create",
+            "deployment",
+            "web",
+            "--image=none",
+            "--replicas=5",
+            cwd=self.suite.directory,
+        )
         wait_for("5 pods", lambda: len(self.items("/api/v1/pods")) == 5)
         run(*kubectl, "delete", "deployment", "web", cwd=self.suite.directory)
         wait_for("garbage collection", lambda: not self.items("/api/v1/pods"))
@@ -94,7 +117,10 @@ class Migration:
         self.suite, self.cluster, self.plane = suite, cluster, ControlPlane(suite)
         self.name, files = cluster.with_certificate()
         options = zip(["cafile", "certfile", "keyfile"], files, strict=True)
-        self.flags = [f"--etcd-servers={cluster.urls}", *(f"--etcd-{option}={file}" for option, file in options)]
+        self.flags = [
+            f"--etcd-servers={cluster.urls}",
+            *(f"--etcd-{option}={file}" for option, file in options),
+        ]
         self.first_etcd = self.start_etcd("first")
         self.expected: dict[str, tuple[str, str]] = {}
 
@@ -121,7 +147,10 @@ class Migration:
 
     def control_plane_moves_to_norikv(self) -> None:
         self.plane.stop()
-        print(self.cluster.run("namespace", "import", self.name, "--from-etcd", self.first_etcd), end="")
+        print(
+            self.cluster.run("namespace", "import", self.name, "--from-etcd", self.first_etcd),
+            end="",
+        )
         self.check_new_apiserver(*self.flags)
 
     def running_apiserver_follows_a_restore(self) -> None:
@@ -132,8 +161,11 @@ class Migration:
         self.cluster.run("backup", "create", store)
         self.plane.create("after-the-backup")
         self.plane.request("DELETE", f"{CONFIG_MAPS}/object-0")
-        print(self.cluster.run("namespace", "import", self.name, "--from-backup", store, "--replace"), end="")
-        # The first list that succeeds must be right. The cache may serve older states until it has listed again.
+        print(
+            self.cluster.run("namespace", "import", self.name, "--from-backup", store, "--replace"),
+            end="",
+        )
+        # The first list that succeeds must be right. Only the cache may be behind for a while.
         assert wait_for("a list", self.plane.objects) == self.expected, "the objects differ"
         wait_for("the cache", lambda: self.plane.objects("?resourceVersion=0") == self.expected)
         self.plane.check_controllers()
@@ -141,10 +173,26 @@ class Migration:
 
     def control_plane_moves_back_to_etcd(self) -> None:
         self.plane.stop()
-        url, programs, directory = self.start_etcd("temporary"), etcd_programs(), self.suite.directory
-        exported = json.loads(self.cluster.run("namespace", "export", self.name, "--to-etcd", url, "--json"))
-        run(programs / "etcdctl", "--endpoints", url, "snapshot", "save", "exported.db", cwd=directory)
-        restore = f"snapshot restore exported.db --data-dir=last --bump-revision={exported['revision']}"
+        url, programs, directory = (
+            self.start_etcd("temporary"),
+            etcd_programs(),
+            self.suite.directory,
+        )
+        exported = json.loads(
+            self.cluster.run("namespace", "export", self.name, "--to-etcd", url, "--json")
+        )
+        run(
+            programs / "etcdctl",
+            "--endpoints",
+            url,
+            "snapshot",
+            "save",
+            "exported.db",
+            cwd=directory,
+        )
+        restore = (
+            f"snapshot restore exported.db --data-dir=last --bump-revision={exported['revision']}"
+        )
         run(programs / "etcdutl", *restore.split(), "--mark-compacted", cwd=directory)
         self.check_new_apiserver(f"--etcd-servers={self.start_etcd('last')}")
 

@@ -120,7 +120,7 @@ fn clients_of_a_removed_node_fail_over() {
         "--join invitation --data-dir 2 --quic 10.0.0.2:7000 --http 10.0.0.2:7000",
     );
     scene.wait_until_ready(2);
-    scene.run("norikv cluster set replicas 1; norikv cluster remove 2");
+    scene.run("norikv cluster set replication 1; norikv cluster remove 2");
     let removed = etcdctl(2, "prod");
     scene.run(&format!("while {removed} put k v; do sleep 0.1; done"));
     let both = removed.replace("10.0.0.2:7000", "10.0.0.2:7000,https://10.0.0.1:7000");
