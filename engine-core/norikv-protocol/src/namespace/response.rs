@@ -1,5 +1,6 @@
 //! What a namespace responds.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::fmt;
 
@@ -65,7 +66,7 @@ pub enum Reply {
     /// Everything but the keys, as of the response's revision.
     Inventory {
         /// The state of the namespace.
-        status: Status,
+        status: Box<Status>,
         /// All leases, each with its time to live in seconds.
         leases: Vec<(LeaseId, u64)>,
     },

@@ -154,7 +154,7 @@ fn both_formats_give_the_same_transaction_and_its_response_has_its_shape() {
         for (step, response) in steps.iter().zip(&response.responses) {
             match (step, response.response.as_ref().unwrap()) {
                 (Step::Txn(request), response_op::Response::ResponseTxn(response)) => {
-                    assert_shape(request, response)
+                    assert_shape(request, response);
                 }
                 (Step::Range(_), response_op::Response::ResponseRange(_))
                 | (Step::Put(_), response_op::Response::ResponsePut(_))

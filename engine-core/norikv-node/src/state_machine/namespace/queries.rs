@@ -116,7 +116,7 @@ impl<V: StateView> Namespace<'_, V> {
             Read::Inventory => {
                 let leases = self.all_leases()?.into_iter();
                 Ok(Reply::Inventory {
-                    status: self.head.status(),
+                    status: Box::new(self.head.status()),
                     leases: leases.map(|(id, lease)| (id, lease.ttl)).collect(),
                 })
             }
