@@ -129,7 +129,7 @@ pub(super) fn items(field: &Value) -> &[Value] {
 }
 
 const REJECTIONS: [&str; 4] = [
-    "etcdserver: no leader",
+    "there is no connection available",
     "etcdserver: server stopped",
     "etcdserver: too many requests",
     "etcdserver: mvcc: database space exceeded",

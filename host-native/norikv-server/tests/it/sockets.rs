@@ -98,7 +98,7 @@ fn the_tables_have_every_route_and_call_and_only_sockets_that_are_tested() {
     let document: Value = serde_json::from_str(document).unwrap();
     for (path, item) in document["paths"].as_object().unwrap() {
         let path = path.replace("{key}", "cart:1").replace("{group}", "0");
-        let path = path.replace("{node}", "1");
+        let path = path.replace("{node}", "1").replace("{name}", "a");
         for method in ["get", "put", "post", "delete"] {
             let request = format!("{} {path}", method.to_uppercase());
             let is_listed = listed.contains(&request.as_str());
