@@ -87,7 +87,7 @@ const NODE: [(&str, &[&str]); 7] = [
 ];
 
 /// The modules of `norikv-server`, from the bottom up.
-const SERVER: [&str; 16] = [
+const SERVER: [&str; 17] = [
     "exit",
     "output",
     "key_syntax",
@@ -95,6 +95,7 @@ const SERVER: [&str; 16] = [
     "shell",
     "pacing",
     "records",
+    "namespaces",
     "import",
     "export",
     "backup",

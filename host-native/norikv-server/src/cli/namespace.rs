@@ -8,6 +8,7 @@ use clap::{ArgGroup, Args, Subcommand};
 use norikv_api::namespaces::{Name, SettingsBody};
 
 use super::values::{duration, number};
+use crate::namespaces::etcd::EtcdLogin;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum Namespace {
@@ -90,28 +91,6 @@ pub(crate) struct ImportNamespace {
     pub(crate) login: EtcdLogin,
     #[command(flatten)]
     pub(crate) limits: Limits,
-}
-
-#[derive(Debug, Args)]
-#[expect(clippy::struct_field_names, reason = "the fields name the flags")]
-pub(crate) struct EtcdLogin {
-    /// The CA certificate of etcd [default: the system's].
-    #[arg(long, value_name = "FILE")]
-    pub(crate) etcd_cacert: Option<PathBuf>,
-    /// A client certificate for etcd.
-    #[arg(long, value_name = "FILE", requires = "etcd_key")]
-    pub(crate) etcd_cert: Option<PathBuf>,
-    /// The private key of that certificate.
-    #[arg(long, value_name = "FILE", requires = "etcd_cert")]
-    pub(crate) etcd_key: Option<PathBuf>,
-    /// A user of etcd who has access to all keys.
-    #[arg(
-        long,
-        value_name = "NAME:PASSWORD",
-        env = "NORIKV_ETCD_USER",
-        hide_env_values = true
-    )]
-    pub(crate) etcd_user: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, Args)]

@@ -9,13 +9,12 @@ use futures::{StreamExt, TryStreamExt, stream};
 use norikv_api::namespaces::{KeyValueBody, LeaseBody, Name, SettingsBody};
 use norikv_client::Client;
 
-pub(crate) use self::connection::Etcd;
+pub(crate) use self::connection::{Etcd, EtcdLogin};
 pub(crate) use self::export::export;
 use self::messages::{
     LeaseId, LeaseLeasesResponse, LeaseTimeToLiveResponse, RangeRequest, RangeResponse,
 };
 use super::{Import, Imported, is_unused, key_after, look_up, make_way};
-use crate::backup::Progress;
 
 /// Copies all keys and leases of `etcd` into the namespace `name`, which must be new or unused.
 ///
@@ -26,7 +25,7 @@ pub(crate) async fn import(
     client: &Client,
     name: &Name,
     mut settings: SettingsBody,
-    progress: &impl Progress,
+    count_keys: impl Fn(u64),
 ) -> Result<Imported> {
     let (revision, _) = revision_and_count(etcd).await?;
     let leases = leases(etcd).await?;
@@ -45,7 +44,7 @@ pub(crate) async fn import(
     let mut pages = EtcdPages::new(etcd, revision);
     while let Some((current, items)) = pages.next().await? {
         check_unchanged(revision, current)?;
-        progress.keys(items.len() as u64);
+        count_keys(items.len() as u64);
         for item in items {
             import.add(item).await?;
         }

@@ -6,17 +6,18 @@ use anyhow::{Context, Result};
 use norikv_api::namespaces::Name;
 use norikv_client::Client;
 
-use crate::backup::{self, Choice, ImportRequest, Store};
-use crate::cli::{EtcdLogin, ImportNamespace};
+use crate::backup::{self, Choice, ImportRequest, Progress, Store};
+use crate::cli::ImportNamespace;
 use crate::commands::backup::{Bar, report};
-use crate::namespaces::etcd::{self, Etcd};
+use crate::namespaces::etcd::{self, Etcd, EtcdLogin};
 use crate::output::{self, Output};
 
 pub(super) async fn import(client: &Client, args: ImportNamespace, format: Output) -> Result<()> {
     let (name, settings) = (args.name, args.limits.into());
     let imported = if let Some(url) = &args.from_etcd {
         let source = Etcd::connect(url, &args.login).await?;
-        etcd::import(&source, client, &name, settings, &Bar::new()?).await?
+        let bar = Bar::new()?;
+        etcd::import(&source, client, &name, settings, |keys| bar.keys(keys)).await?
     } else {
         let store = args
             .from_backup
@@ -59,7 +60,8 @@ pub(super) async fn export(
     format: Output,
 ) -> Result<ExitCode> {
     let target = Etcd::connect(url, login).await?;
-    let exported = etcd::export(client, name, &target, &Bar::new()?).await?;
+    let bar = Bar::new()?;
+    let exported = etcd::export(client, name, &target, move |keys| bar.keys(keys)).await?;
     match format {
         Output::Json => output::json(&exported)?,
         Output::Table => output::line(format!(

@@ -1,12 +1,13 @@
 //! Unary gRPC calls to one member of etcd, on the HTTP stack that the binary already includes.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use axum::http::{HeaderMap, HeaderValue, Request};
 use bytes::{BufMut, Bytes};
+use clap::Args;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper_rustls::{ConfigBuilderExt, HttpsConnector};
 use hyper_util::client::legacy::Client;
@@ -19,7 +20,6 @@ use rustls::{ClientConfig, RootCertStore};
 use url::Url;
 
 use super::messages::{AuthenticateRequest, AuthenticateResponse};
-use crate::cli::EtcdLogin;
 use crate::output;
 
 pub(crate) struct Etcd {
@@ -27,6 +27,28 @@ pub(crate) struct Etcd {
     /// The scheme, host and port.
     origin: String,
     token: Option<HeaderValue>,
+}
+
+#[derive(Debug, Args)]
+#[expect(clippy::struct_field_names, reason = "the fields name the flags")]
+pub(crate) struct EtcdLogin {
+    /// The CA certificate of etcd [default: the system's].
+    #[arg(long, value_name = "FILE")]
+    etcd_cacert: Option<PathBuf>,
+    /// A client certificate for etcd.
+    #[arg(long, value_name = "FILE", requires = "etcd_key")]
+    etcd_cert: Option<PathBuf>,
+    /// The private key of that certificate.
+    #[arg(long, value_name = "FILE", requires = "etcd_cert")]
+    etcd_key: Option<PathBuf>,
+    /// A user of etcd who has access to all keys.
+    #[arg(
+        long,
+        value_name = "NAME:PASSWORD",
+        env = "NORIKV_ETCD_USER",
+        hide_env_values = true
+    )]
+    etcd_user: Option<String>,
 }
 
 impl Etcd {

@@ -15,7 +15,6 @@ use serde::Serialize;
 
 use super::messages::{LeaseGrantRequest, PutRequest};
 use super::{Etcd, EtcdPages, revision_and_count};
-use crate::backup::Progress;
 use crate::namespaces::{Digest, Pages};
 
 /// A complete export.
@@ -41,7 +40,7 @@ pub(crate) async fn export(
     client: &Client,
     name: &Name,
     etcd: &Etcd,
-    progress: &impl Progress,
+    count_keys: impl Fn(u64),
 ) -> Result<Exported> {
     let (_, present) = revision_and_count(etcd).await?;
     ensure!(
@@ -72,7 +71,7 @@ pub(crate) async fn export(
             grant(put.lease, ttl).await?;
         }
         etcd.call::<()>("KV/Put", &put).await?;
-        progress.keys(1);
+        count_keys(1);
     }
     for (id, ttl) in ungranted {
         grant(id, ttl).await?;
