@@ -111,7 +111,7 @@ async fn supervise(
     let redis = layout.nodes.iter().find_map(|node| node.file.redis);
     let redis = redis.map(|address| format!("\nFor Redis clients:\n  redis://{address}"));
     let etcd = match address {
-        Some(address) if create_default_namespace(target).await => Some(format!(
+        Some(address) if create_default_namespace(target, address).await => Some(format!(
             "\nFor etcd clients:\n  etcdctl --endpoints http://{address} put hello world"
         )),
         _ => None,
@@ -144,12 +144,13 @@ async fn supervise(
 }
 
 /// Returns whether the namespace exists. The rest of the cluster is useful without it.
-async fn create_default_namespace(target: &Target) -> bool {
+async fn create_default_namespace(target: &Target, address: std::net::SocketAddr) -> bool {
     const POLL_INTERVAL: Duration = Duration::from_millis(20);
     const UPGRADE_TIMEOUT: Duration = Duration::from_secs(10);
     let create = async {
-        let endpoints = norikv_host::config::endpoints_in(&target.data_dir)?;
-        let client = Client::secured(Config::new(endpoints), super::security(target)?);
+        // The nodes are local, whatever addresses they advertise.
+        let config = Config::new([address.to_string()]);
+        let client = Client::secured(config, super::security(target)?).without_routing();
         // The data of an earlier release reaches this version a moment after the nodes are ready.
         while client.map().await?.version < cluster_version::NAMESPACES {
             tokio::time::sleep(POLL_INTERVAL).await;
