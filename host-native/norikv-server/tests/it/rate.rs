@@ -25,7 +25,10 @@ fn limited(host: u8) -> (Cluster, String) {
     let (config, redis) = (folder.path().join("node-1/norikv.toml"), address(host));
     let text = fs::read_to_string(&config).unwrap();
     fs::write(&config, format!("redis = \"{redis}\"\n{text}{LIMIT}")).unwrap();
-    (Cluster::start_with(folder, &[]), redis)
+    let cluster = Cluster::start_with(folder, &[]);
+    // `dev` has just used up a second's requests to create its namespace.
+    std::thread::sleep(Duration::from_secs(1));
+    (cluster, redis)
 }
 
 /// The number under the key `n`. `norikv` tries again when it is refused.

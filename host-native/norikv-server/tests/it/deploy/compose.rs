@@ -99,7 +99,7 @@ fn compose_serves_a_client_and_keeps_the_operators_secrets_from_the_nodes() {
     let said = Vec::from_iter(commands("Compose").iter().map(|line| compose.follow(line)));
     assert_eq!(said.last().unwrap(), "world");
 
-    for (name, count) in [("db1", 0), ("db2", 0), ("db3", 0), ("operator", 2)] {
+    for (name, count) in [("db1", 0), ("db2", 0), ("db3", 0), ("operator", 3)] {
         let mut find = Command::new("find");
         find.args(compose.mounts(name).iter().map(|(_, folder)| folder));
         let secrets = succeed(find.args(["-name", "ca.key", "-o", "-name", "token"]));

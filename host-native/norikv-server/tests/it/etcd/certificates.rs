@@ -111,7 +111,7 @@ fn joining_node_gets_the_clients_ca_and_doctor_names_one_without_it() {
 #[test]
 #[ignore = "needs etcdctl"]
 fn clients_of_a_removed_node_fail_over() {
-    let mut scene = Scene::new(4);
+    let mut scene = Scene::new(5);
     scene.found("--host 10.0.0.2");
     scene.run("until norikv namespace list; do sleep 0.1; done; norikv namespace create prod --kubernetes prod");
     scene.run("norikv cluster invite --out invitation --host 10.0.0.2");
