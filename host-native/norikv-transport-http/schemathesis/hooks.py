@@ -24,9 +24,12 @@ REFUSALS = [
     (413, r"^a transaction of \d+ parts is over the limit"),
     (400, r"^node \d+ is (both added and removed|named twice)"),
     (400, r"^an admin token cannot be limited to prefixes"),
+    # A load with a key that was modified before its creation, or with the lease 0.
+    (400, r"^[a-z0-9-]+: a field of the request is out of range, or contradicts another"),
     # Rules about bytes; a schema counts characters.
     (400, r"^a token name must have 1 to 64 bytes"),
     (400, r"^a token can have at most \d+ prefixes, totalling \d+ bytes"),
+    (400, r"^[a-z0-9-]+: (the key is empty|a key is longer than 4 KiB)"),
     # A cursor is opaque: only a node can make one.
     (400, r" is not a valid watch or scan cursor$"),
     (400, r"^the continuation does not belong to this request"),
