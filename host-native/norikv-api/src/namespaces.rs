@@ -79,8 +79,10 @@ pub enum NamespaceChangeBody {
         /// Its name.
         name: Name,
         /// The [`id`](ChangedBody::id) that `create` has returned.
+        #[serde(deserialize_with = "crate::whole::number")]
         id: u64,
         /// How many loads came before this one. A repetition changes nothing.
+        #[serde(deserialize_with = "crate::whole::number")]
         number: u64,
         /// Leases. A lease must not come after its keys.
         #[serde(default)]
@@ -94,10 +96,13 @@ pub enum NamespaceChangeBody {
         /// Its name.
         name: Name,
         /// As in `Load`.
+        #[serde(deserialize_with = "crate::whole::number")]
         id: u64,
         /// How many loads there were.
+        #[serde(deserialize_with = "crate::whole::number")]
         loads: u64,
         /// The revision of the source.
+        #[serde(deserialize_with = "crate::whole::number")]
         revision: u64,
     },
     /// Revokes the tokens of a namespace, and deletes it.
@@ -105,6 +110,7 @@ pub enum NamespaceChangeBody {
         /// Its name.
         name: Name,
         /// Its [`id`](NamespaceBody::id), so that a delayed request cannot delete a successor.
+        #[serde(deserialize_with = "crate::whole::number")]
         id: u64,
         /// Leaves its tokens valid, for a successor with the same name.
         #[serde(default)]
@@ -127,10 +133,16 @@ pub struct ChangedBody {
 #[non_exhaustive]
 pub struct SettingsBody {
     /// See [`NamespaceBody::quota_bytes`]; 2 GiB by default.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::whole::some_number"
+    )]
     pub quota_bytes: Option<u64>,
     /// See [`NamespaceBody::retention_ms`]; an hour by default.
-    #[serde(skip_serializing_if = "Option::is_none")]
+    #[serde(
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "crate::whole::some_number"
+    )]
     pub retention_ms: Option<u64>,
 }
 

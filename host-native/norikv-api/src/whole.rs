@@ -48,6 +48,10 @@ pub(crate) fn some_signed<'de, D: Deserializer<'de>>(from: D) -> Result<Option<i
         .ok_or_else(|| Error::custom("expected a 64-bit integer"))
 }
 
+pub(crate) fn signed<'de, D: Deserializer<'de>>(from: D) -> Result<i64, D::Error> {
+    some_signed(from)?.ok_or_else(|| Error::custom("expected an integer, not null"))
+}
+
 struct Integer(u64);
 
 impl Integer {

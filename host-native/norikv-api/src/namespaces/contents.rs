@@ -24,8 +24,10 @@ pub struct InventoryBody {
 #[non_exhaustive]
 pub struct LeaseBody {
     /// Its id.
+    #[serde(deserialize_with = "crate::whole::signed")]
     pub id: i64,
     /// The time to live that it was granted, in seconds.
+    #[serde(deserialize_with = "crate::whole::number")]
     pub ttl: u64,
 }
 
@@ -64,9 +66,13 @@ pub struct KeyValueBody {
     pub key: Bytes,
     #[serde(with = "in_base64", default, skip_serializing_if = "Bytes::is_empty")]
     pub value: Bytes,
+    #[serde(deserialize_with = "crate::whole::number")]
     pub create_revision: u64,
+    #[serde(deserialize_with = "crate::whole::number")]
     pub mod_revision: u64,
+    #[serde(deserialize_with = "crate::whole::number")]
     pub version: u64,
+    #[serde(deserialize_with = "crate::whole::signed")]
     pub lease: i64,
 }
 
