@@ -58,7 +58,7 @@ def workloads() -> list[Workload]:
         for clients, connections, total in sizes
     ]
     watch = "watch --clients=10 --conns=6 --streams=10 --watch-per-stream=100"
-    watch += " --watched-key-total=1 --put-total=200"
+    watch += " --watched-key-total=1 --put-total=200 --put-rate=1000000"
     return [*requests, Workload("`watch`, 1,000 watchers", watch, 200_000)]
 
 
