@@ -109,7 +109,7 @@ async fn add_changes(
 
 /// Returns `false` if the number is taken.
 async fn store_manifest(store: &Store, manifest: &Manifest) -> Result<bool> {
-    // `prune` takes a folder to which nothing was written for a day for that of an interrupted backup.
+    // `prune` treats a directory that has had no write for a day as an interrupted backup.
     let mut first_of_folder = BTreeMap::new();
     for name in manifest.objects().map(|object| &object.name) {
         let first = first_of_folder

@@ -130,14 +130,13 @@ impl<'a> RunReader<'a> {
 /// Reads an object and verifies every byte.
 pub(super) async fn read(store: &Store, object: &Object) -> Result<Vec<Change>> {
     let compressed = store.get_verified(object).await?;
-    decode(&compressed, object.keys).map_err(|why| {
-        Damage(format!(
-            "{} in {} is corrupt: {why}",
-            object.name,
-            store.name()
-        ))
-        .into()
-    })
+    decode(&compressed, object.keys).map_err(|error| corrupt_part(store, object, &error))
+}
+
+/// The error for a part whose checksum matches, but whose content cannot be decoded.
+pub(super) fn corrupt_part(store: &Store, object: &Object, error: &anyhow::Error) -> anyhow::Error {
+    let (name, store) = (&object.name, store.name());
+    Damage(format!("{name} in {store} is corrupt: {error}")).into()
 }
 
 fn decode(compressed: &[u8], keys: u64) -> Result<Vec<Change>> {

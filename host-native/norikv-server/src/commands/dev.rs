@@ -148,7 +148,7 @@ async fn create_default_namespace(target: &Target, address: std::net::SocketAddr
     const POLL_INTERVAL: Duration = Duration::from_millis(20);
     const UPGRADE_TIMEOUT: Duration = Duration::from_secs(10);
     let create = async {
-        // The nodes are local, whatever addresses they advertise.
+        // An advertised address may be unreachable from here, so use the local one.
         let config = Config::new([address.to_string()]);
         let client = Client::secured(config, super::security(target)?).without_routing();
         // The data of an earlier release reaches this version a moment after the nodes are ready.

@@ -261,8 +261,7 @@ fn watcher_that_has_seen_a_lost_import_is_told_to_list_again() {
     );
 }
 
-#[test]
-fn streams_that_catch_up_do_not_all_hold_a_large_revision_at_once() {
+fn five_streams_behind_a_large_revision() -> Host {
     let mut host = Host::new();
     host.write(9);
     for stream in 0..5 {
@@ -270,6 +269,12 @@ fn streams_that_catch_up_do_not_all_hold_a_large_revision_at_once() {
         watch.start = Some(2);
         host.feed.watch(stream, watch).unwrap();
     }
+    host
+}
+
+#[test]
+fn streams_that_catch_up_do_not_all_hold_a_large_revision_at_once() {
+    let mut host = five_streams_behind_a_large_revision();
     let mut holders_max = 0;
     while let Some((read, action)) = host.feed.poll_read(host.now) {
         match action {
@@ -285,13 +290,7 @@ fn streams_that_catch_up_do_not_all_hold_a_large_revision_at_once() {
 
 #[test]
 fn concurrent_catch_ups_collect_a_large_revision_one_at_a_time() {
-    let mut host = Host::new();
-    host.write(9);
-    for stream in 0..5 {
-        let mut watch = Watch::new(KeyRange::ALL);
-        watch.start = Some(2);
-        host.feed.watch(stream, watch).unwrap();
-    }
+    let mut host = five_streams_behind_a_large_revision();
     let (mut in_flight, mut collectors_max) = (VecDeque::new(), 0);
     loop {
         in_flight.extend(core::iter::from_fn(|| host.feed.poll_read(host.now)));

@@ -9,10 +9,9 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::backup::Store;
-use crate::backup::errors::Damage;
 use crate::backup::manifest::Object;
 use crate::backup::names::ObjectNames;
-use crate::backup::run::{LEVEL, PART_BYTES_MAX};
+use crate::backup::run::{LEVEL, PART_BYTES_MAX, corrupt_part};
 
 /// What the lines of a part are.
 #[derive(Debug, Clone, Copy)]
@@ -130,14 +129,7 @@ async fn read<T: DeserializeOwned>(store: &Store, object: &Object) -> Result<Vec
         );
         Ok(lines)
     };
-    decode().map_err(|why| {
-        Damage(format!(
-            "{} in {} is corrupt: {why}",
-            object.name,
-            store.name()
-        ))
-        .into()
-    })
+    decode().map_err(|error| corrupt_part(store, object, &error))
 }
 
 fn lines<T: DeserializeOwned>(compressed: &[u8]) -> Result<impl Iterator<Item = Result<T>>> {

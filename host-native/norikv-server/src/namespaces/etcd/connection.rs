@@ -41,7 +41,7 @@ pub(crate) struct EtcdLogin {
     /// The private key of that certificate.
     #[arg(long, value_name = "FILE", requires = "etcd_cert")]
     etcd_key: Option<PathBuf>,
-    /// A user of etcd who has access to all keys.
+    /// An etcd user that can access all keys.
     #[arg(
         long,
         value_name = "NAME:PASSWORD",
