@@ -125,11 +125,11 @@ enum Command {
         /// Number of seeds to try before a mutant counts as a survivor.
         #[arg(long, default_value_t = 2_000)]
         max: u64,
-        /// Write the results table to the documentation page.
+        /// Write the table to the page of recorded results.
         #[arg(long)]
         write: bool,
         /// The page for `--write`, relative to the repository root.
-        #[arg(long, value_name = "FILE", default_value = "docs/internals/mutants.md")]
+        #[arg(long, value_name = "FILE", default_value = "xtask/mutant-results.md")]
         page: String,
     },
 }

@@ -151,7 +151,7 @@ impl Workspace {
                 Ok(())
             }
             (["mutants", name, ..], _) if !name.starts_with('-') && !is_placeholder(name) => {
-                self.ensure_mentions("docs/internals/mutants.md", &format!("| {name} |"))
+                self.ensure_mentions("xtask/mutant-results.md", &format!("| {name} |"))
             }
             _ => Ok(()),
         }

@@ -82,7 +82,7 @@ pub(super) const MUTANTS: Page = Page {
         (
             "--write",
             &[
-                Given("cp $ROOT/docs/internals/mutants.md ."),
+                Given("cp $ROOT/xtask/mutant-results.md mutants.md"),
                 With("--write", "--write --page $PWD/mutants.md"),
                 Then("grep '^1 mutants' mutants.md"),
             ],

@@ -1,6 +1,6 @@
 //! Shows that the checks can report each kind of violation that catches no mutant.
 //!
-//! **Invariant: every kind of [`Violation`] catches a mutant in `docs/internals/mutants.md` or has a case
+//! **Invariant: every kind of [`Violation`] catches a mutant in `xtask/mutant-results.md` or has a case
 //! here.** A case feeds the checks one history twice: once correct, and once with a broken rule.
 
 use alloc::string::String;
@@ -74,7 +74,7 @@ cases! {
 
 #[test]
 fn every_kind_of_violation_catches_a_mutant_or_has_a_case() {
-    let page = include_str!("../../../../../../docs/internals/mutants.md");
+    let page = include_str!("../../../../../../xtask/mutant-results.md");
     let caught_by = |line: &'static str| match line.split(" | ").collect::<Vec<_>>()[..] {
         [_, _, _, "cluster", _, variant, _] => Some(variant.to_lowercase()),
         _ => None,
