@@ -79,7 +79,7 @@ pub(crate) fn web_apps(shell: &Shell) -> Result<()> {
     run_with_packages(shell, "web_apps.py", &artifacts::norikv(shell)?, &[])
 }
 
-/// Prints the table of `docs/internals/performance/clients.md`.
+/// Prints the clients' table in `docs/internals/performance/cluster.md`.
 pub(crate) fn benchmark(shell: &Shell, binary: Option<PathBuf>) -> Result<()> {
     let norikv = match binary {
         Some(binary) => binary.canonicalize().context("finding --binary")?,

@@ -2,7 +2,7 @@
 //! `cargo run --release -p nori-lsm --example ablation`.
 //!
 //! It runs in memory, in one thread and from a fixed seed, so the figures are the same on every
-//! machine. It prints the table in `docs/internals/performance/compaction.md`.
+//! machine. It prints the table in `docs/internals/performance/README.md`.
 #![expect(clippy::print_stdout, reason = "a program for people")]
 
 use std::sync::Arc;
