@@ -4,7 +4,7 @@
 //! members, which then send it the newest map. The last survivor of a cluster has nobody to ask,
 //! so the file is synced.
 //!
-//! The file `map` is described in `docs/formats/kept-map.md`.
+//! The file `map` is described in `docs/formats/cluster-map.md`.
 
 use std::fs;
 use std::io;

@@ -8,8 +8,9 @@ fn map() -> ClusterMap {
 
 /// The bytes in the page's example: hex up to the first two spaces of each line.
 fn documented() -> Vec<u8> {
-    let page = include_str!("../../../../docs/formats/kept-map.md");
-    let example = page.split("```").nth(1).expect("an example");
+    let page = include_str!("../../../../docs/formats/cluster-map.md");
+    let (_, section) = page.split_once("## The local copy").expect("a section");
+    let example = section.split("```").nth(1).expect("an example");
     let lines = example.lines().filter(|line| !line.is_empty());
     let bytes = lines.flat_map(|line| line.split("  ").next().unwrap_or_default().split(' '));
     let bytes = bytes.map(|byte| u8::from_str_radix(byte, 16).expect("hex"));
