@@ -2,7 +2,7 @@
 name: norikv
 
 x-image: &image
-  image: norikv:0.1.2
+  image: norikv:0.1.3
   pull_policy: never
 
 x-node: &node
