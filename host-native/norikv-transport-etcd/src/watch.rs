@@ -8,10 +8,10 @@
 //! 2. Clients join fragments only if nothing comes between them. So no request is read during a series.
 //! 3. Nothing follows `canceled`. A watcher that has lost its ID gets none of the notices still queued for it.
 
+mod backlog;
 mod outgoing;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 use axum::http::HeaderMap;
 use bytes::Bytes;
@@ -23,6 +23,7 @@ use norikv_protocol::namespace::{CloseReason, Notice, Revision, WatcherId};
 use norikv_types::ErrorKind;
 use tonic::Code;
 
+use self::backlog::{Backlog, Run};
 use self::outgoing::Outgoing;
 use crate::convert::{requests, signed};
 use crate::error::Error;
@@ -46,6 +47,8 @@ struct WatchStream<S> {
     next_client_id: i64,
     /// The highest revision seen, for responses that have none of their own.
     revision: Revision,
+    /// Events that come after `outgoing`. It is empty except in `handle_deliveries`.
+    backlog: Backlog,
     outgoing: Outgoing,
     /// The size of the notices in `outgoing`, as the feed counts them.
     taken_bytes: u64,
@@ -81,6 +84,7 @@ pub(crate) async fn open<S: Service>(mut exchange: Exchange<S>, requires_leader:
                 exchange.client.namespace(),
                 budget,
             ),
+            backlog: Backlog::default(),
             outgoing: Outgoing::new(exchange.format),
             stopping: exchange.arrival.stopping().boxed(),
             exchange,
@@ -181,7 +185,7 @@ impl<S: Service> WatchStream<S> {
         }
     }
 
-    /// Handles `first`, and those after it that fit into the same frame.
+    /// Handles `first`, and some that are already queued after it.
     fn handle_deliveries(&mut self, first: Delivery) {
         let mut next = Some(first);
         while let Some(delivery) = next.take() {
@@ -190,16 +194,24 @@ impl<S: Service> WatchStream<S> {
                     self.taken_bytes += bytes;
                     self.handle_notice(notice);
                 }
-                Delivery::Closed(reason) => return self.error = Some(self.error_for(reason)),
+                Delivery::Closed(reason) => {
+                    self.error = Some(self.error_for(reason));
+                    break;
+                }
                 Delivery::AccessChanged => {}
             }
-            if self.taken_bytes < outgoing::FRAME_BYTES as u64 {
+            if self.taken_bytes < TAKEN_BYTES_MAX {
                 next = self.subscription.deliveries.try_recv().ok();
             }
         }
+        self.send_backlog();
     }
 
     fn handle_notice(&mut self, notice: Notice<EncodedEvent>) {
+        // No other notice may overtake an event.
+        if !matches!(notice, Notice::Events { .. }) {
+            self.send_backlog();
+        }
         match notice {
             Notice::Created { watcher, revision } => {
                 assert_eq!(
@@ -220,10 +232,16 @@ impl<S: Service> WatchStream<S> {
                 events,
                 is_fragment,
             } => {
+                let is_in_series = self.is_in_fragments || is_fragment;
                 self.is_in_fragments = is_fragment;
                 self.revision = self.revision.max(revision);
-                if let Some(&(client_id, _)) = self.watchers.get(&watcher) {
-                    self.send_events(client_id, &events, is_fragment);
+                match self.watchers.get(&watcher) {
+                    Some(&(client_id, _)) if is_in_series => {
+                        self.send_backlog();
+                        self.send_fragment(client_id, &events, is_fragment);
+                    }
+                    Some(&(client_id, _)) => self.backlog.push(client_id, events),
+                    None => {}
                 }
             }
             Notice::Progress { watcher, revision } => {
@@ -240,18 +258,26 @@ impl<S: Service> WatchStream<S> {
         }
     }
 
-    /// Sends one response per revision, as etcd does to a watcher that keeps up.
-    fn send_events(&mut self, client_id: i64, runs: &[Arc<[EncodedEvent]>], is_fragment: bool) {
-        let mut revisions = runs
-            .chunk_by(|one, next| one[0].revision == next[0].revision)
-            .peekable();
+    fn send_backlog(&mut self) {
+        let backlog = std::mem::take(&mut self.backlog);
+        backlog.for_each_response(|client_id, runs| self.send_events(client_id, runs, false));
+    }
+
+    /// Sends a notice of a series. Only its last revision can continue in the next one.
+    fn send_fragment(&mut self, client_id: i64, runs: &[Run], has_more: bool) {
+        let mut revisions = backlog::revisions(runs).peekable();
         while let Some(runs) = revisions.next() {
-            let response = WatchResponse {
-                fragment: is_fragment && revisions.peek().is_none(),
-                ..self.response(client_id, runs[0][0].revision)
-            };
-            self.outgoing.push_with_events(&response, runs);
+            self.send_events(client_id, runs, has_more && revisions.peek().is_none());
         }
+    }
+
+    fn send_events(&mut self, client_id: i64, runs: &[Run], fragment: bool) {
+        let last = runs.last().expect("a notice has events");
+        let response = WatchResponse {
+            fragment,
+            ..self.response(client_id, last[0].revision)
+        };
+        self.outgoing.push_with_events(&response, runs);
     }
 
     /// Forgets a watcher, and tells the client. `oldest` is 0 unless the watcher is compacted.
@@ -294,3 +320,5 @@ impl<S: Service> WatchStream<S> {
 const NO_WATCHER: i64 = -1;
 /// The memory of a watcher, besides its keys.
 const WATCHER_BYTES: usize = 512;
+/// How much a stream takes from its feed at a time, as the feed counts it. More lets it join more revisions.
+const TAKEN_BYTES_MAX: u64 = 256 << 10;

@@ -144,7 +144,7 @@ impl Outgoing {
     }
 }
 
-pub(super) const FRAME_BYTES: usize = 64 << 10;
+const FRAME_BYTES: usize = 64 << 10;
 const JSON_FRAME_BYTES: usize = 1 << 20;
 
 #[cfg(test)]

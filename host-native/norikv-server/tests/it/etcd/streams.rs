@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{JsonClient, all_keys, b64};
 use crate::cluster::Cluster;
@@ -67,4 +67,21 @@ fn stalled_watcher_delays_nobody_and_misses_nothing() {
     for revision in revisions {
         assert_eq!(revision_in(stalled.next()), revision.to_string());
     }
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn watcher_that_is_far_behind_gets_many_revisions_per_response() {
+    let cluster = Cluster::start();
+    let client = JsonClient::new(&cluster, "");
+    (0..200).for_each(|_| client.put("k", "v"));
+    let request = json!({ "create_request": { "key": b64("k"), "start_revision": 2 } });
+    let mut responses = client.open("watch", request.to_string().as_bytes());
+    assert_eq!(responses.next()["created"], true);
+
+    let response = responses.next();
+    let events = response["events"].as_array().unwrap().iter();
+    let revisions = events.map(|event| event["kv"]["mod_revision"].as_str().unwrap());
+    assert!(revisions.eq((2..202).map(|revision| revision.to_string())));
+    assert_eq!(response["header"]["revision"], "201");
 }
