@@ -3,7 +3,8 @@
 //! Streams share the memory of an event, so one that keeps up costs next to nothing, and a large value with a
 //! thousand watchers must not count a thousand times. But a stream that falls behind keeps its events alive
 //! alone. So **a notice counts against its connection's budget once it has waited from one tick to the next.**
-//! The events that a stream has read for itself count at once. If the node then runs out of memory for its clients, it closes the connections that hold the most.
+//! The events that a stream has read for itself count at once. If the node then runs out of memory for its
+//! clients, it closes the connections that hold the most.
 
 use norikv_frontend::{Budget, Charge};
 use tokio::sync::mpsc;
@@ -18,6 +19,8 @@ pub(super) struct Outbox {
     older_bytes: u64,
     /// The part of `older_bytes` that counts.
     charged_bytes: u64,
+    /// What the feed held for this stream alone at the last tick. It counts too.
+    held_bytes: u64,
     charge: Charge,
 }
 
@@ -29,6 +32,7 @@ impl Outbox {
             unsent_bytes: 0,
             older_bytes: 0,
             charged_bytes: 0,
+            held_bytes: 0,
             charge: budget.charge_answer(0),
         };
         (outbox, receiver)
@@ -45,14 +49,14 @@ impl Outbox {
     /// Counts all that is queued, without waiting for a tick.
     pub(super) fn charge_now(&mut self) {
         self.older_bytes = self.unsent_bytes;
-        self.set_charge(self.unsent_bytes, 0);
+        self.set_charge(self.unsent_bytes);
     }
 
     pub(super) fn note_sent(&mut self, bytes: u64) {
         self.unsent_bytes -= bytes;
         self.older_bytes = self.older_bytes.saturating_sub(bytes);
         if self.charged_bytes > 0 {
-            self.set_charge(self.charged_bytes.saturating_sub(bytes), 0);
+            self.set_charge(self.charged_bytes.saturating_sub(bytes));
         }
     }
 
@@ -65,12 +69,13 @@ impl Outbox {
 
     /// `held_bytes` is what the feed holds for this stream alone.
     pub(super) fn tick(&mut self, held_bytes: u64) {
-        self.set_charge(self.older_bytes, held_bytes);
+        self.held_bytes = held_bytes;
+        self.set_charge(self.older_bytes);
         self.older_bytes = self.unsent_bytes;
     }
 
-    fn set_charge(&mut self, queued_bytes: u64, held_bytes: u64) {
+    fn set_charge(&mut self, queued_bytes: u64) {
         self.charged_bytes = queued_bytes;
-        (self.charge).set(usize::try_from(queued_bytes + held_bytes).unwrap_or(usize::MAX));
+        (self.charge).set(usize::try_from(queued_bytes + self.held_bytes).unwrap_or(usize::MAX));
     }
 }
