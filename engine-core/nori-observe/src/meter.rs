@@ -183,6 +183,26 @@ impl Meter {
         self.register_histogram(name, help, Unit::NanosecondsAsSeconds, labels)
     }
 
+    /// Removes a series, so that later snapshots omit it, and returns whether it existed. Its handles
+    /// still work, but are no longer read. The name keeps its kind and description.
+    ///
+    /// ```
+    /// let meter = nori_observe::Meter::new();
+    /// meter.gauge("tenant_bytes", "Size of a tenant.", &[("tenant", "a")])?;
+    /// assert!(!meter.remove("tenant_bytes", &[("tenant", "b")]));
+    /// assert!(meter.remove("tenant_bytes", &[("tenant", "a")]));
+    /// assert!(meter.snapshot().is_empty());
+    /// # Ok::<(), nori_observe::Error>(())
+    /// ```
+    pub fn remove(&self, name: &str, labels: &[(&str, &str)]) -> bool {
+        let Ok(labels) = self.all_labels(labels) else {
+            return false;
+        };
+        let mut registry = self.registry.lock();
+        let family = registry.families.get_mut(name);
+        family.is_some_and(|family| family.series.remove(&labels).is_some())
+    }
+
     /// Returns the current value of every series, ordered by name and then by labels.
     #[must_use]
     pub fn snapshot(&self) -> Vec<Sample> {
