@@ -1,4 +1,5 @@
-//! Runs the acceptance scripts for etcd's API. They lie beside the checkout, and install what they need.
+//! Runs the acceptance scripts and the benchmarks for etcd's API. The scripts lie beside the checkout, and
+//! install what they need.
 
 use std::ffi::OsStr;
 use std::path::PathBuf;
@@ -6,8 +7,8 @@ use std::path::PathBuf;
 use anyhow::Result;
 use xshell::{Shell, cmd};
 
-use crate::artifacts;
 use crate::steps::Skipped;
+use crate::{artifacts, tools};
 
 /// Runs `scenarios`, or all of them. Builds `norikv` unless `binary` names one.
 pub(crate) fn run(
@@ -15,11 +16,7 @@ pub(crate) fn run(
     binary: Option<PathBuf>,
     scenarios: &[impl AsRef<OsStr>],
 ) -> Result<()> {
-    let scripts = shell.current_dir().join("../shared/etcd");
-    if !shell.path_exists(&scripts) {
-        let why = "the acceptance scripts are not beside the checkout, in ../shared/etcd";
-        return Err(Skipped(why.to_owned()).into());
-    }
+    let scripts = scripts(shell)?;
     let norikv = match binary {
         Some(binary) => std::path::absolute(binary)?,
         None => artifacts::norikv(shell)?,
@@ -29,4 +26,37 @@ pub(crate) fn run(
         "python3 -B xtask/etcd/acceptance.py --norikv {norikv} --scripts {scripts}"
     );
     Ok(command.args(scenarios).run()?)
+}
+
+/// Runs the benchmarks in `parts`, or all of them. Builds a release unless `binary` names one.
+pub(crate) fn benchmark(shell: &Shell, binary: Option<PathBuf>, parts: &[String]) -> Result<()> {
+    let (scripts, target) = (scripts(shell)?, tools::target_dir(shell));
+    let norikv = if let Some(binary) = binary {
+        std::path::absolute(binary)?
+    } else {
+        cmd!(shell, "cargo build --release -p norikv-server").run()?;
+        target.join("release/norikv")
+    };
+    let python = tools::ensure_venv(shell, "etcd")?.join("bin/python");
+    cmd!(
+        shell,
+        "{python} -m pip install --quiet -r xtask/etcd/benchmark/requirements.txt"
+    )
+    .run()?;
+    let plot = target.join("etcd.svg");
+    let command = cmd!(
+        shell,
+        "{python} -B -m benchmark --norikv {norikv} --scripts {scripts} --plot {plot} {parts...}"
+    );
+    let modules = "xtask/etcd:host-native/norikv-transport-etcd/proto";
+    Ok(command.env("PYTHONPATH", modules).run()?)
+}
+
+fn scripts(shell: &Shell) -> Result<PathBuf> {
+    let scripts = shell.current_dir().join("../shared/etcd");
+    if !shell.path_exists(&scripts) {
+        let why = "the acceptance scripts are not beside the checkout, in ../shared/etcd";
+        return Err(Skipped(why.to_owned()).into());
+    }
+    Ok(scripts)
 }

@@ -113,6 +113,14 @@ enum Command {
         #[arg(long)]
         binary: Option<PathBuf>,
     },
+    /// Compare namespaces with etcd, and plot the results in the target directory.
+    BenchEtcd {
+        /// Only these of `speed`, `idle` and `large`.
+        parts: Vec<String>,
+        /// The norikv binary. By default a release is built.
+        #[arg(long)]
+        binary: Option<PathBuf>,
+    },
     /// Check that a program written against a release still compiles.
     Compat(compat::Options),
     /// Run the checks that are too slow for every change: Miri, loom, cargo-fuzz, long simulations,
@@ -184,6 +192,7 @@ fn main() -> anyhow::Result<ExitCode> {
         Command::Npm => javascript::build(&shell).map(|tarball| println!("{}", tarball.display())),
         Command::BenchClients { binary } => cluster_clients::benchmark(&shell, binary),
         Command::Etcd { scenarios, binary } => etcd::run(&shell, binary, &scenarios),
+        Command::BenchEtcd { parts, binary } => etcd::benchmark(&shell, binary, &parts),
         Command::Compat(options) => compat::run(&shell, &options),
         Command::Nightly(options) => return nightly::run(&shell, &options),
         Command::Component { name: Some(name) } => {

@@ -1,0 +1,1 @@
+"""Compares namespaces with etcd. docs/internals/performance/etcd.md has the method."""

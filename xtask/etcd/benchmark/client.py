@@ -1,0 +1,59 @@
+"""A gRPC client, for the workloads that etcd's `benchmark` lacks."""
+
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+import grpc
+
+# grpcio-tools compiles the file, which must be on `sys.path`. It has no services.
+rpc = grpc.protos("rpc.proto")
+
+CHANNEL_OPTIONS = [
+    ("grpc.max_receive_message_length", -1),
+    # Each channel gets a connection of its own.
+    ("grpc.use_local_subchannel_pool", 1),
+    ("grpc.enable_http_proxy", 0),
+]
+
+
+class Client:
+    """One connection to etcd, or to the namespace `default`."""
+
+    def __init__(self, endpoint: str) -> None:
+        self.channel = grpc.insecure_channel(endpoint, CHANNEL_OPTIONS)
+
+    def __enter__(self) -> "Client":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.channel.close()
+
+    def is_ready(self) -> bool:
+        try:
+            self.range(key=b"key")
+        except grpc.RpcError:
+            return False
+        return True
+
+    def call(self, method: str, request: Any) -> bytes:
+        send = self.channel.unary_unary(f"/etcdserverpb.KV/{method}")
+        return send(request.SerializeToString(), timeout=120)
+
+    def range(self, **fields: object) -> Any:
+        return rpc.RangeResponse.FromString(self.call("Range", rpc.RangeRequest(**fields)))
+
+    def put_all(self, items: Iterable[tuple[bytes, bytes]]) -> None:
+        puts = [{"request_put": {"key": key, "value": value}} for key, value in items]
+        self.call("Txn", rpc.TxnRequest(success=puts))
+
+    def list_prefix(self, prefix: bytes, page_keys: int = 0) -> Iterator[Any]:
+        """Reads all pages at the revision of the first, as Kubernetes does. 0 means one page."""
+        start, revision = prefix, 0
+        while True:
+            page = self.range(
+                key=start, range_end=prefix + b"\xff", limit=page_keys, revision=revision
+            )
+            yield from page.kvs
+            if not page.more:
+                return
+            start, revision = page.kvs[-1].key + b"\0", revision or page.header.revision

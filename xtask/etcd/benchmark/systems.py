@@ -1,0 +1,95 @@
+"""Starts clusters of NoriKV and etcd on loopback, without TLS or tokens, and measures them."""
+
+import contextlib
+import json
+import os
+import subprocess
+import sys
+from collections.abc import Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+from cluster import free_ports, wait_for
+
+from .client import Client
+
+
+@dataclass(frozen=True)
+class Programs:
+    norikv: Path
+    etcd: Path
+    benchmark: Path
+
+    @classmethod
+    def install(cls, norikv: Path, scripts: Path) -> "Programs":
+        def printed_by(*arguments: str) -> Path:
+            command = [sys.executable, "-B", *arguments]
+            output = subprocess.check_output(command, cwd=scripts, text=True)
+            return Path(output.splitlines()[-1])
+
+        etcd = printed_by("-c", "from support.common import *; print(etcd_programs())") / "etcd"
+        return cls(norikv, etcd, printed_by("reference", "benchmark"))
+
+
+@dataclass(frozen=True)
+class System:
+    endpoints: list[str]
+    pids: list[int]
+
+    def cpu_seconds(self) -> float:
+        ticks = 0
+        for pid in self.pids:
+            fields = Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
+            ticks += int(fields[11]) + int(fields[12])
+        return ticks / os.sysconf("SC_CLK_TCK")
+
+    def memory_mib(self, field: str = "VmRSS") -> float:
+        statuses = (Path(f"/proc/{pid}/status").read_text() for pid in self.pids)
+        return sum(int(status.split(f"{field}:")[1].split()[0]) for status in statuses) / 1024
+
+
+@contextlib.contextmanager
+def norikv_cluster(
+    programs: Programs, directory: Path, nodes: int = 3, memory: str | None = None
+) -> Iterator[System]:
+    command = [programs.norikv, f"--data-dir={directory}", "dev", f"--nodes={nodes}"]
+    environment = os.environ | ({"NORIKV_TUNING_MEMORY": memory} if memory else {})
+    with subprocess.Popen(
+        [*command, "--output=json"], env=environment, stdout=subprocess.PIPE, text=True
+    ) as dev:
+        try:
+            reports = []
+            for report in map(json.loads, dev.stdout or []):
+                if report.get("ready"):
+                    break
+                reports.append(report)
+            else:
+                raise RuntimeError("`norikv dev` has exited")
+            yield ready([node["http"] for node in reports], [node["pid"] for node in reports])
+        finally:
+            dev.terminate()
+
+
+@contextlib.contextmanager
+def etcd_cluster(programs: Programs, directory: Path) -> Iterator[System]:
+    addresses = [f"127.0.0.1:{port}" for port in free_ports(6)]
+    members = list(enumerate(zip(addresses[:3], addresses[3:], strict=True)))
+    cluster = ",".join(f"m{number}=http://{peer}" for number, (_, peer) in members)
+    with contextlib.ExitStack() as stack:
+        pids = []
+        for number, (client, peer) in members:
+            flags = f"""--name=m{number} --initial-cluster={cluster}
+                --listen-client-urls=http://{client} --advertise-client-urls=http://{client}
+                --listen-peer-urls=http://{peer} --initial-advertise-peer-urls=http://{peer}"""
+            command = [programs.etcd, f"--data-dir={directory / str(number)}", *flags.split()]
+            member = stack.enter_context(subprocess.Popen(command, stderr=subprocess.DEVNULL))
+            stack.callback(member.kill)
+            pids.append(member.pid)
+        yield ready(addresses[:3], pids)
+
+
+def ready(endpoints: list[str], pids: list[int]) -> System:
+    for endpoint in endpoints:
+        with Client(endpoint) as client:
+            wait_for(f"a read at {endpoint}", client.is_ready)
+    return System(endpoints, pids)
