@@ -3,7 +3,7 @@
 //!
 //! **Invariant: a run that did too little fails.** Its checks would hold for a cluster that rejects everything.
 
-mod api;
+pub(crate) mod api;
 mod clients;
 mod history;
 mod locks;
@@ -11,6 +11,7 @@ mod locks;
 use std::fmt::{self, Write as _};
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use norikv_api::namespaces::{NamespaceChangeBody, SettingsBody};
@@ -21,7 +22,7 @@ use tokio::time::sleep;
 use self::clients::Clients;
 use self::locks::Contenders;
 use crate::cluster::{Cluster, NAMESPACES_VERSION, Wiring};
-use crate::judgement::{Judgement, Outcome};
+use crate::judgement::{Judgement, Outcome, millis};
 use crate::load::{Load, LoadOptions, Progress};
 use crate::plan::Plan;
 use crate::report::Report;
@@ -73,7 +74,11 @@ pub async fn etcd(
     cluster.ready().await?;
     cluster.reaches_version(NAMESPACES_VERSION).await?;
     let endpoints = cluster.endpoints(1);
-    create_namespaces(&endpoints).await?;
+    let client = Client::new(Config::new(endpoints.clone()));
+    for name in [clients::NAMESPACE, locks::NAMESPACE] {
+        // The check needs the whole history.
+        create_namespace(&client, name, Duration::from_hours(1_000)).await?;
+    }
 
     let mut scope = options.scope();
     scope.disks = cluster.disks.is_ok();
@@ -114,20 +119,19 @@ pub async fn etcd(
     })
 }
 
-async fn create_namespaces(endpoints: &[String]) -> Result<()> {
-    let client = Client::new(Config::new(endpoints.to_vec()));
-    for name in [clients::NAMESPACE, locks::NAMESPACE] {
-        let mut settings = SettingsBody::default();
-        // The check needs the whole history.
-        settings.retention_ms = Some(u64::from(u32::MAX));
-        let name = name.parse()?;
-        let change = NamespaceChangeBody::Create {
-            name,
-            settings,
-            loading: false,
-        };
-        (client.change_namespace(&change).await).context("creating a namespace")?;
-    }
+pub(crate) async fn create_namespace(
+    client: &Client,
+    name: &str,
+    retention: Duration,
+) -> Result<()> {
+    let mut settings = SettingsBody::default();
+    settings.retention_ms = Some(millis(retention));
+    let change = NamespaceChangeBody::Create {
+        name: name.parse()?,
+        settings,
+        loading: false,
+    };
+    (client.change_namespace(&change).await).context("creating a namespace")?;
     Ok(())
 }
 

@@ -15,6 +15,7 @@ mod clients;
 mod faults;
 mod ledger;
 mod monitor;
+mod namespaces;
 mod plot;
 mod report;
 mod series;
@@ -27,6 +28,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use norikv_client::{Client, Config};
 use norikv_types::Prng;
 use parking_lot::Mutex;
 use tokio::time::sleep;
@@ -34,10 +36,11 @@ use tokio::time::sleep;
 use self::clients::Clients;
 use self::faults::{Fault, Faults};
 use self::monitor::Monitor;
+use self::namespaces::Namespace;
 pub use self::report::SoakReport;
 use self::report::Step;
 use self::workloads::Dataset;
-use crate::cluster::{Machines, Settings, Sizes};
+use crate::cluster::{Machines, NAMESPACES_VERSION, Settings, Sizes};
 use crate::violation::Violation;
 
 /// Options of a soak test.
@@ -62,6 +65,7 @@ struct Phases<'a> {
     options: &'a SoakOptions,
     faults: Faults<'a>,
     clients: &'a Clients,
+    namespaces: &'a [Arc<Namespace>],
     dataset: Dataset,
     started: Instant,
     steps: Mutex<Vec<Step>>,
@@ -103,8 +107,13 @@ pub async fn soak(options: &SoakOptions, progress: &(dyn Fn(&str) + Sync)) -> Re
     let machines = Machines::with_defaults(&settings).await?;
     let mut prng = Prng::new(options.seed);
     let clients = Arc::new(Clients::new(machines.cluster.endpoints(1), &mut prng));
-    let faults = Faults::new(options, &machines, &clients);
+    let namespaces = Namespace::all();
+    let faults = Faults::new(options, &machines, &clients, &namespaces);
     faults.wait_for_replicas().await?;
+    machines.cluster.reaches_version(NAMESPACES_VERSION).await?;
+    for namespace in &namespaces {
+        namespace.create(&clients.client()).await?;
+    }
 
     let (dataset, started) = (Dataset::new(options.data_bytes), Instant::now());
     let mut monitor = Monitor::new(&machines.cluster, &clients, dataset.live_bytes(), started)?;
@@ -112,12 +121,13 @@ pub async fn soak(options: &SoakOptions, progress: &(dyn Fn(&str) + Sync)) -> Re
         options,
         faults,
         clients: &clients,
+        namespaces: &namespaces,
         dataset,
         started,
         steps: Mutex::default(),
         progress,
     };
-    let mut workloads = workloads::spawn(&clients, dataset, &mut prng);
+    let mut workloads = workloads::spawn(&clients, &namespaces, dataset, &mut prng);
     let outcome = tokio::select! {
         steady_from = phases.run(&mut prng) => steady_from,
         error = monitor.run() => Err(error),
@@ -195,6 +205,13 @@ impl Phases<'_> {
     async fn check_replicas(&self) -> Result<String> {
         for node in self.faults.nodes() {
             self.clients.check_node(&node).await?;
+            // A node serves a list from its own replica.
+            let client = Client::new(Config::new([node.http.clone()]));
+            for namespace in self.namespaces {
+                namespace
+                    .check(self.clients, &client, namespace.round())
+                    .await?;
+            }
         }
         self.faults.verify().await?;
         Ok("every node's replicas matched the ledger, and each other".to_owned())

@@ -18,14 +18,14 @@ use tokio::time::timeout;
 
 /// One namespace of a cluster that does not check tokens.
 #[derive(Debug, Clone)]
-pub(super) struct Api {
+pub(crate) struct Api {
     client: Client<HttpConnector, Full<Bytes>>,
     namespace: &'static str,
 }
 
 /// Why a request has no result.
 #[derive(Debug)]
-pub(super) enum Failure {
+pub(crate) enum Failure {
     /// The error promises that nothing was written.
     Rejected,
     Unknown,
@@ -34,18 +34,18 @@ pub(super) enum Failure {
 }
 
 /// The messages of a streamed response.
-pub(super) struct Lines {
+pub(crate) struct Lines {
     body: Incoming,
     buffer: Vec<u8>,
 }
 
 impl Api {
-    pub(super) fn new(namespace: &'static str) -> Self {
+    pub(crate) fn new(namespace: &'static str) -> Self {
         let client = Client::builder(TokioExecutor::new()).build_http();
         Self { client, namespace }
     }
 
-    pub(super) async fn call(
+    pub(crate) async fn call(
         &self,
         node: &str,
         path: &str,
@@ -71,7 +71,7 @@ impl Api {
         }
     }
 
-    pub(super) async fn stream(&self, node: &str, path: &str, body: &Value) -> Result<Lines> {
+    pub(crate) async fn stream(&self, node: &str, path: &str, body: &Value) -> Result<Lines> {
         let response = timeout(TIMEOUT, self.send(node, path, body)).await??;
         Ok(Lines {
             body: response.into_body(),
@@ -89,7 +89,7 @@ impl Api {
 
 impl Lines {
     /// The next result. Fails at the end of the stream, or if the node is silent for long.
-    pub(super) async fn next(&mut self) -> Result<Value> {
+    pub(crate) async fn next(&mut self) -> Result<Value> {
         loop {
             if let Some(end) = self.buffer.iter().position(|byte| *byte == b'\n') {
                 let line = Vec::from_iter(self.buffer.drain(..=end));
@@ -105,18 +105,18 @@ impl Lines {
     }
 }
 
-pub(super) fn encode(text: &str) -> String {
+pub(crate) fn encode(text: &str) -> String {
     STANDARD.encode(text)
 }
 
 /// The text in a field of bytes; empty if it is absent.
-pub(super) fn text(field: &Value) -> String {
+pub(crate) fn text(field: &Value) -> String {
     let bytes = STANDARD.decode(field.as_str().unwrap_or_default());
     String::from_utf8_lossy(&bytes.unwrap_or_default()).into_owned()
 }
 
 /// The number in a field; 0 if it is absent.
-pub(super) fn number(field: &Value) -> u64 {
+pub(crate) fn number(field: &Value) -> u64 {
     field
         .as_str()
         .and_then(|text| text.parse().ok())
@@ -124,7 +124,7 @@ pub(super) fn number(field: &Value) -> u64 {
 }
 
 /// The items of a repeated field.
-pub(super) fn items(field: &Value) -> &[Value] {
+pub(crate) fn items(field: &Value) -> &[Value] {
     field.as_array().map_or(&[], Vec::as_slice)
 }
 

@@ -205,7 +205,7 @@ impl Clients {
         }
     }
 
-    fn record_latency(&self, latency: Duration) {
+    pub(super) fn record_latency(&self, latency: Duration) {
         let mut slowest = self.slowest.lock();
         *slowest = latency.max(*slowest);
     }

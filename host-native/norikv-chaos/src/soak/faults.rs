@@ -16,6 +16,7 @@ use tokio::time::sleep;
 use super::SoakOptions;
 use super::clients::Clients;
 use super::monitor::{check_no_panic, read_log};
+use super::namespaces::Namespace;
 use crate::backups::Store;
 use crate::churn::whole;
 use crate::cluster::{Machines, Node, run_checked};
@@ -36,6 +37,7 @@ pub(super) struct Faults<'a> {
     options: &'a SoakOptions,
     machines: &'a Machines,
     clients: &'a Clients,
+    namespaces: &'a [Arc<Namespace>],
 }
 
 impl<'a> Faults<'a> {
@@ -43,11 +45,13 @@ impl<'a> Faults<'a> {
         options: &'a SoakOptions,
         machines: &'a Machines,
         clients: &'a Clients,
+        namespaces: &'a [Arc<Namespace>],
     ) -> Self {
         Self {
             options,
             machines,
             clients,
+            namespaces,
         }
     }
 
@@ -229,6 +233,7 @@ impl<'a> Faults<'a> {
         let store = Store::new(&self.options.binary, backups.clone());
         store.create(&self.machines.cluster, true).await?;
         let read = self.clients.begin_read("");
+        let rounds = Vec::from_iter(self.namespaces.iter().map(|namespace| namespace.round()));
         let backup = store.create(&self.machines.cluster, false).await?;
         // The restored keys must be those of the backup, whatever is written after it.
         let read = self.clients.ledger.lock().exclude_later_writes(read);
@@ -241,13 +246,16 @@ impl<'a> Faults<'a> {
         let seen = (self.clients).scan(&client, "", Consistency::Linearizable);
         let seen = seen.await?;
         self.clients.check("a restored backup", &read, &seen)?;
+        for (namespace, round) in self.namespaces.iter().zip(rounds) {
+            namespace.check(self.clients, &client, round).await?;
+        }
         restored.stop().await?;
         check_no_panic(&restored.node(1))?;
         tokio::fs::remove_dir_all(directory).await?;
         let kind = backup.changes_since.map_or("a full", |_| "an incremental");
         let keys = seen.len();
         Ok(format!(
-            "{kind} backup was restored, and its {keys} keys matched the ledger"
+            "{kind} backup was restored, and its {keys} keys and its namespaces matched the ledger"
         ))
     }
 

@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Interval, MissedTickBehavior};
 
 use super::clients::Clients;
+use super::namespaces::Namespace;
 use super::values::LARGE_BYTES;
 use super::watcher;
 
@@ -42,7 +43,12 @@ impl Dataset {
     }
 }
 
-pub(super) fn spawn(clients: &Arc<Clients>, dataset: Dataset, prng: &mut Prng) -> JoinSet<Never> {
+pub(super) fn spawn(
+    clients: &Arc<Clients>,
+    namespaces: &[Arc<Namespace>],
+    dataset: Dataset,
+    prng: &mut Prng,
+) -> JoinSet<Never> {
     let mut tasks = JoinSet::new();
     tasks.spawn(registry(Arc::clone(clients)));
     tasks.spawn(queue(Arc::clone(clients)));
@@ -51,6 +57,10 @@ pub(super) fn spawn(clients: &Arc<Clients>, dataset: Dataset, prng: &mut Prng) -
     tasks.spawn(bulk_loads(Arc::clone(clients), dataset));
     for prefix in ["registry/", "queue/"] {
         tasks.spawn(watcher::run(Arc::clone(clients), prefix));
+    }
+    for namespace in namespaces {
+        tasks.spawn(Arc::clone(namespace).write(Arc::clone(clients)));
+        tasks.spawn(Arc::clone(namespace).hold_leases(Arc::clone(clients)));
     }
     tasks
 }
@@ -176,7 +186,7 @@ fn cold_key(index: u64) -> String {
     format!("cold/{index:08}")
 }
 
-fn pace(per_second: u32) -> Interval {
+pub(super) fn pace(per_second: u32) -> Interval {
     let mut interval = tokio::time::interval(Duration::from_secs(1) / per_second);
     interval.set_missed_tick_behavior(MissedTickBehavior::Skip);
     interval
