@@ -76,4 +76,10 @@ pub mod limits {
     pub const LOAD_ITEMS: usize = 8_192;
     /// The highest revision that can be imported. It leaves room below the maximum of etcd's `int64`.
     pub const IMPORTED_REVISION: u64 = 1 << 62;
+
+    /// How long reads and watches that are under way can continue after a compaction, in milliseconds.
+    #[must_use]
+    pub fn sweep_delay_ms(retention_ms: u64) -> u64 {
+        (retention_ms / 2).min(60_000)
+    }
 }

@@ -105,6 +105,11 @@ pub enum NamespaceChangeBody {
         #[serde(deserialize_with = "crate::whole::number")]
         revision: u64,
     },
+    /// Keeps the history that is still stored for another minute, so that a backup can finish.
+    DelaySweep {
+        /// Its name.
+        name: Name,
+    },
     /// Revokes the tokens of a namespace, and deletes it.
     Drop {
         /// Its name.

@@ -5,6 +5,7 @@
 
 mod digest;
 pub(crate) mod etcd;
+mod history;
 mod import;
 mod pages;
 
@@ -13,6 +14,7 @@ use norikv_api::namespaces::{Name, NamespaceBody, NamespaceChangeBody, Namespace
 use norikv_client::Client;
 
 pub(crate) use self::digest::Digest;
+pub(crate) use self::history::keeping_history;
 pub(crate) use self::import::{Import, Imported};
 pub(crate) use self::pages::{Pages, key_after};
 

@@ -149,6 +149,7 @@ impl<'a, V: StateView> Namespace<'a, V> {
             NamespaceOp::Write(Write::Revoke(lease)) => self.revoke(lease)?,
             NamespaceOp::Write(Write::Compact(revision)) => self.head.compact(revision)?,
             NamespaceOp::Write(Write::Configure(settings)) => self.head.settings = settings,
+            NamespaceOp::Write(Write::DelaySweep) => self.head.delay_sweep(),
             NamespaceOp::Write(_) => return Err(Rejection::Invalid.into()),
             NamespaceOp::Renew(leases) => return self.renew(&leases),
             NamespaceOp::Expire(timers) => self.expire(&timers)?,

@@ -134,6 +134,8 @@ pub enum Write {
         /// The revision of the source.
         revision: Revision,
     },
+    /// Restarts the [delay](limits::sweep_delay_ms) of the next sweep, so that a long read can continue.
+    DelaySweep,
 }
 
 /// A part of an import.
@@ -188,7 +190,8 @@ impl Request {
                 | Write::Configure(_)
                 | Write::Drop { .. }
                 | Write::Load(_)
-                | Write::Open { .. },
+                | Write::Open { .. }
+                | Write::DelaySweep,
             ) => Scope::Admin,
         }
     }
@@ -352,7 +355,8 @@ impl Write {
             | Self::Create { .. }
             | Self::Configure(_)
             | Self::Drop { .. }
-            | Self::Open { .. } => Ok(()),
+            | Self::Open { .. }
+            | Self::DelaySweep => Ok(()),
         }
     }
 }

@@ -65,6 +65,7 @@ pub(super) async fn apply<S: Service>(
                 revision: *revision,
             },
         ),
+        NamespaceChangeBody::DelaySweep { name } => (name, Write::DelaySweep),
         NamespaceChangeBody::Drop {
             name,
             id,

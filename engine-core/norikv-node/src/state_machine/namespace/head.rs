@@ -149,6 +149,12 @@ impl Head {
         Ok(())
     }
 
+    /// Drops the planned sweep. [`schedule`](Self::schedule) then plans one with the whole delay, unless the
+    /// history is too large to wait.
+    pub(super) const fn delay_sweep(&mut self) {
+        self.sweep = None;
+    }
+
     /// Counts a new change.
     pub(super) const fn add_history(&mut self, bytes: u64) {
         self.stored_bytes += bytes;
@@ -190,7 +196,7 @@ impl Head {
             let delay_ms = if is_urgent {
                 0
             } else {
-                SWEEP_DELAY_MS.min(retention_ms / 2)
+                limits::sweep_delay_ms(retention_ms)
             };
             let (time, revision) = (after(now, delay_ms), self.compacted);
             let sweep = self.sweep.get_or_insert(PlannedSweep { time, revision });
@@ -321,4 +327,3 @@ pub(super) const fn after(time: WallMs, ms: u64) -> WallMs {
 
 /// The distance between the floors of `replicas/skip.rs`.
 const INDEXES_PER_ERA: u64 = 1 << 40;
-const SWEEP_DELAY_MS: u64 = 60_000;

@@ -221,6 +221,38 @@ fn missing_change_is_corruption_and_not_an_absent_key() {
 }
 
 #[test]
+fn delayed_sweep_keeps_a_compacted_revision_unless_the_history_is_too_large() {
+    let mut fixture = Fixture::new(settings(10_000, 3_600_000));
+    let overwrite = |fixture: &mut Fixture, times| {
+        for _ in 0..times {
+            fixture.must(txn(&[put(0, &VALUE, 0)]));
+        }
+    };
+    let is_readable = |fixture: &mut Fixture| {
+        fixture.maintain();
+        let (mut range, page_bytes) = (Range::new(KeyRange::ALL), u32::MAX);
+        range.revision = Some(2);
+        let response = fixture.try_read(Read::NextPage { range, page_bytes });
+        response.unwrap().result.is_ok()
+    };
+    overwrite(&mut fixture, 3);
+    fixture.must(Write::Compact(4));
+    for _ in 0..10 {
+        fixture.record.stamp.0 += 59_000;
+        assert!(is_readable(&mut fixture));
+        fixture.must(Write::DelaySweep);
+    }
+    let (stored, record) = (fixture.stored.clone(), fixture.record);
+    fixture.record.stamp.0 += 60_000;
+    assert!(!is_readable(&mut fixture));
+
+    (fixture.stored, fixture.record) = (stored, record);
+    overwrite(&mut fixture, 300);
+    fixture.must(Write::DelaySweep);
+    assert!(!is_readable(&mut fixture));
+}
+
+#[test]
 fn import_opens_above_all_that_may_have_followed_its_backup() {
     const NOW_MS: u64 = 1_800_000_000_000;
     let import = |revision: Revision, now_ms: u64| {

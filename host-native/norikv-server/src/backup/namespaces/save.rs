@@ -12,7 +12,7 @@ use super::{Parts, SavedNamespace};
 use crate::backup::names::ObjectNames;
 use crate::backup::run::OBJECT_BYTES;
 use crate::backup::{Manifest, Progress, Store};
-use crate::namespaces::{Pages, check_complete, key_after};
+use crate::namespaces::{Pages, check_complete, keeping_history, key_after};
 
 /// The namespaces that a backup should contain.
 #[derive(Debug)]
@@ -116,11 +116,12 @@ impl<P: Progress> Saver<'_, P> {
                 Err(error) if is_gone(&error) => return Ok(None),
                 inventory => inventory?,
             };
-            match self.save(name, &inventory, base).await {
+            let saving = self.save(name, &inventory, base);
+            match keeping_history(self.client, name, inventory.retention_ms, saving).await {
                 Err(error) if error.downcast_ref().is_some_and(is_gone) => {
                     if attempts == ATTEMPTS {
                         return Err(error.context(
-                            "its history is compacted faster than it can be copied; compact less often, or raise its quota and retention",
+                            "its history outgrows its quota faster than it can be copied; raise the quota",
                         ));
                     }
                     attempts += 1;

@@ -15,7 +15,7 @@ use serde::Serialize;
 
 use super::messages::{LeaseGrantRequest, PutRequest};
 use super::{Etcd, EtcdPages, revision_and_count};
-use crate::namespaces::{Digest, Pages};
+use crate::namespaces::{Digest, Pages, keeping_history};
 
 /// A complete export.
 #[derive(Debug, Serialize)]
@@ -50,12 +50,16 @@ pub(crate) async fn export(
     let inventory = client.namespace_inventory(name).await?;
     let (mut spool, mut expected) = (Spool::new().context(SPOOL_HINT)?, Digest::default());
     let mut pages = Pages::new(client, name, KeysQuery::at(inventory.revision));
-    while let Some(items) = pages.next().await? {
-        for item in items {
-            expected.add_without_revisions(&item);
-            spool.push(item).context(SPOOL_HINT)?;
+    let spooling = async {
+        while let Some(items) = pages.next().await? {
+            for item in items {
+                expected.add_without_revisions(&item);
+                spool.push(item).context(SPOOL_HINT)?;
+            }
         }
-    }
+        anyhow::Ok(())
+    };
+    keeping_history(client, name, inventory.retention_ms, spooling).await?;
 
     // A lease starts to expire with its grant, so that comes as late as possible.
     let mut ungranted =

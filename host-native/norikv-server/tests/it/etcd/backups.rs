@@ -1,13 +1,18 @@
 //! Backups of namespaces.
 
 use std::fs;
+use std::io::{Read, Write};
+use std::net::{TcpListener, TcpStream};
 use std::path::{Path, PathBuf};
+use std::sync::mpsc;
+use std::thread;
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
 use super::{JsonClient, assert_fails, b64, run};
 use crate::cluster::Cluster;
-use crate::output_text;
+use crate::{norikv, output_text};
 
 fn manifest(store: &Path, number: u64) -> Value {
     let text = fs::read_to_string(store.join(format!("backups/{number:010}.json"))).unwrap();
@@ -189,4 +194,53 @@ fn restore_of_a_cluster_includes_its_namespaces_and_overwrites_none() {
         }
     }
     assert!(run(&new, "namespace list").contains("3.00 MiB"));
+}
+
+/// Relays connections to `node`. Before it passes on a request for a page of keys, it calls `on_page`.
+fn relay(node: String, on_page: impl Fn() + Clone + Send + 'static) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    thread::spawn(move || {
+        for mut client in listener.incoming().flatten() {
+            let mut server = TcpStream::connect(&node).unwrap();
+            let (mut from, mut to) = (server.try_clone().unwrap(), client.try_clone().unwrap());
+            thread::spawn(move || std::io::copy(&mut from, &mut to));
+            let on_page = on_page.clone();
+            thread::spawn(move || {
+                let mut buffer = [0; 4_096];
+                while let Ok(length @ 1..) = client.read(&mut buffer) {
+                    if String::from_utf8_lossy(&buffer[..length]).contains("/keys?") {
+                        on_page();
+                    }
+                    let _closed = server.write_all(&buffer[..length]);
+                }
+            });
+        }
+    });
+    address
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn slow_backup_outlasts_the_compactions_of_its_namespace() {
+    let (cluster, folder) = (Cluster::start(), tempfile::tempdir().unwrap());
+    let client = JsonClient::new(&cluster, "");
+    for number in 0..7 {
+        client.put(&format!("large/{number}"), &"v".repeat(1_100_000));
+    }
+    // A sweep follows 3 s after its compaction, and the seven pages take 7 s.
+    run(&cluster, "namespace set default --retention 6s");
+    let (pages, requested) = mpsc::channel();
+    let endpoint = relay(client.address.clone(), move || {
+        client.put("counter", "");
+        client.put("counter", "");
+        client.call("kv/compaction", &json!({ "revision": client.revision() }));
+        pages.send(()).unwrap();
+        thread::sleep(Duration::from_secs(1));
+    });
+    let mut create = norikv();
+    create.args(["--endpoint", &endpoint, "backup", "create"]);
+    let output = create.arg(folder.path()).output().unwrap();
+    assert!(output.status.success(), "{}", output_text(&output));
+    assert!(requested.try_iter().count() >= 7);
 }
