@@ -1,4 +1,4 @@
-"""Scenarios with responses that did not come from a node. See docs/develop/proxies.md."""
+"""Scenarios with responses that did not come from a node. See docs/develop/http.md."""
 
 from cluster import Cluster
 from driver import Driver

@@ -1,4 +1,4 @@
-"""Runs the scenarios through nginx and HAProxy, as docs/develop/proxies.md configures them."""
+"""Runs the scenarios through nginx and HAProxy, as docs/develop/http.md configures them."""
 
 import contextlib
 import json
@@ -16,7 +16,7 @@ from driver import Driver
 from run import MAIN, Runner, each
 from waiting import eventually
 
-PAGE = Path(f"{projects.ROOT}/docs/develop/proxies.md")
+PAGE = Path(f"{projects.ROOT}/docs/develop/http.md")
 PORT = 7443
 GROUPS = 1024
 #: As after a recovery. Cursors then have more than 10 KiB.

@@ -14,6 +14,7 @@ pub(super) const PAGES: &[Page] = &[
     developers::RECIPES,
     developers::GETTING_STARTED,
     developers::IMPORT_EXPORT,
+    developers::HTTP,
     developers::GUARANTEES,
     developers::EVERYDAY,
     developers::TRANSACTIONS,
@@ -28,7 +29,7 @@ pub(super) const PAGES: &[Page] = &[
 ];
 
 /// The pages that run `cargo xtask`. It rewrites files that other pages read, so each is followed alone.
-pub(super) const ALONE: &[Page] = &[developers::README, developers::HTTP];
+pub(super) const ALONE: &[Page] = &[developers::README, crates::TRANSPORT_HTTP];
 
 /// The pages that only `--all` follows. They take minutes each, or need the extras or the demo.
 pub(super) const EXTRAS: &[Page] = &[
@@ -65,7 +66,7 @@ pub(super) const ELSEWHERE: &[(&str, &str, &str)] = &[
     ("docs/embed/javascript.md", "", NPM_TESTS),
     ("docs/develop/python.md", "", CLIENT_TESTS),
     ("docs/develop/typescript.md", "", CLIENT_TESTS),
-    ("docs/develop/proxies.md", "", PROXY_TESTS),
+    ("docs/develop/http.md", "10.0.0.9:7443", PROXY_TESTS),
     ("README.md", "import norikv", CLIENT_TESTS),
 ];
 const CLIENT_TESTS: &str = "host-native/clients/scenarios/projects.py";

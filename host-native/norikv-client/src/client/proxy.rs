@@ -1,6 +1,6 @@
 //! Responses that did not come from a node.
 //!
-//! All clients treat them alike; `docs/develop/proxies.md` has the table.
+//! All clients treat them alike; `docs/develop/http.md` has the table.
 //!
 //! **Invariant: such a response never proves that a write was not applied.** The proxy may have
 //! forwarded the request before it gave up.

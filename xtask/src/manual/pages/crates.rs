@@ -1,6 +1,6 @@
 //! Notes on the READMEs whose program needs a server, so that it cannot run as a doctest.
 
-use crate::manual::notes::Note::{Given, Saved, Stays, Then, With};
+use crate::manual::notes::Note::{Given, Saved, Smaller, Stays, Then, With};
 use crate::manual::notes::{APPLICATION, Page};
 
 pub(super) const CLIENT: Page = Page {
@@ -50,5 +50,20 @@ pub(super) const OTLP: Page = Page {
             ],
         ),
     ],
+    ..Page::PLAIN
+};
+
+pub(super) const TRANSPORT_HTTP: Page = Page {
+    path: "host-native/norikv-transport-http/README.md",
+    notes: &[(
+        "xtask nightly",
+        &[
+            Smaller(
+                "schemathesis",
+                "schemathesis --from 1 --examples 3 --binary $TARGET/tested/norikv",
+            ),
+            Then("said 'no finding'"),
+        ],
+    )],
     ..Page::PLAIN
 };

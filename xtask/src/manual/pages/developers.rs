@@ -1,8 +1,7 @@
 //! Notes on the pages for newcomers and developers.
 
 use crate::manual::notes::Note::{
-    Alone, Eventually, Except, Exits, Given, Meanwhile, OtherNumbers, Saved, Smaller, Stays, Then,
-    With,
+    Eventually, Except, Exits, Given, Meanwhile, OtherNumbers, Saved, Smaller, Stays, Then, With,
 };
 use crate::manual::notes::{ALL_OPEN, APPLICATION, ONE_NODE, Page};
 
@@ -80,17 +79,6 @@ pub(super) const HTTP: Page = Page {
                 Then(
                     "until grep \"key: 'user:7'\" events; do norikv put user:7 ann; sleep 0.1; done",
                 ),
-            ],
-        ),
-        (
-            "xtask nightly",
-            &[
-                Alone,
-                Smaller(
-                    "schemathesis",
-                    "schemathesis --from 1 --examples 3 --binary $TARGET/tested/norikv",
-                ),
-                Then("said 'no finding'"),
             ],
         ),
     ],
