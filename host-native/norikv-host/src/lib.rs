@@ -26,7 +26,3 @@ pub use local::{LocalCluster, Options};
 pub use server::Server;
 #[doc(hidden)]
 pub use server::{LIFECYCLE, Start, certificates, find_lost_store, tuning_in_force};
-
-#[cfg(doctest)]
-#[doc = include_str!("../../../docs/develop/testing.md")]
-struct Manual;
