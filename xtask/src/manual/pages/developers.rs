@@ -1,7 +1,7 @@
 //! Notes on the pages for newcomers and developers.
 
 use crate::manual::notes::Note::{
-    Eventually, Except, Exits, Given, Meanwhile, OtherNumbers, Saved, Smaller, Stays, Then, With,
+    Eventually, Except, Exits, Given, Meanwhile, OtherNumbers, Saved, Stays, Then, With,
 };
 use crate::manual::notes::{ALL_OPEN, APPLICATION, ONE_NODE, Page};
 
@@ -109,24 +109,6 @@ pub(super) const IMPORT_EXPORT: Page = Page {
         ),
         ("customer:", &[Then("holds customer:7 $(cat users.ndjson)")]),
         ("--snapshot", &[Then("grep -q user:7 users.tsv")]),
-        // Two packages stand in for Debian's index, which other systems lack.
-        (
-            "indextargets",
-            &[
-                Given(
-                    "printf 'Package: %s\\nVersion: 1\\nArchitecture: all\\nDescription: x\\n more\\n\\n' a b >index",
-                ),
-                Smaller("apt-get indextargets", "echo index; :"),
-            ],
-        ),
-        (
-            "apt-helper",
-            &[Smaller("/usr/lib/apt/apt-helper cat-file", "cat")],
-        ),
-        (
-            "--prefix deb:",
-            &[Then("said identical && norikv get deb:b_1_all")],
-        ),
     ],
     prose: &[],
 };
