@@ -172,6 +172,15 @@ groups:
           summary: "A group with a replica on {{ $labels.instance }} has replicas that differ"
           description: "Reads may return different results. The majority may be wrong, so do not replace any node. `norikv doctor` names the group and the nodes."
 
+      - alert: NorikvNamespaceAlmostFull
+        # Only the leader exports these, and a change of leader must not restart the wait.
+        expr: max without (instance, pod) (norikv_namespace_live_bytes / norikv_namespace_quota_bytes) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The namespace {{ $labels.name }} uses {{ $value | humanizePercentage }} of its quota"
+          description: "It rejects puts above the quota. Delete keys, or run `norikv namespace set {{ $labels.name }} --quota SIZE`."
+
       - alert: NorikvScrubOverdue
         expr: norikv_store_scrub_age_seconds > 8 * 24 * 3600
         for: 10m

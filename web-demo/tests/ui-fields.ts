@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 
 import type { Overview } from "../src/live/health/overview";
-import type { Point, Summary } from "../src/live/traffic/summary";
+import type { Namespace, Point, Summary } from "../src/live/traffic/summary";
 
 type Fields<T> = T extends string
   ? "string"
@@ -66,6 +66,23 @@ const POINT: Fields<Point> = {
   bytes: "number",
 };
 
+const NAMESPACE: Fields<Namespace> = {
+  name: "string",
+  id: "number",
+  group: "number",
+  leader: "number",
+  open: "boolean",
+  first_revision: "number",
+  revision: "number",
+  keys: "number",
+  leases: "number",
+  watchers: "number",
+  live_bytes: "number",
+  stored_bytes: "number",
+  quota_bytes: "number",
+  retention_ms: "number",
+};
+
 export const SUMMARY: Fields<Summary> = {
   node: "number",
   now_ms: "number",
@@ -79,6 +96,7 @@ export const SUMMARY: Fields<Summary> = {
   busiest: [{ group: "number", requests: "number" }],
   group_requests: "number",
   events: [{ at_ms: "number", nodes: ["number"], text: "string", is_fault: "boolean" }],
+  namespaces: { count: "number", fullest: [NAMESPACE] },
 };
 
 export function assertFields(value: unknown, fields: unknown, path = "answer") {

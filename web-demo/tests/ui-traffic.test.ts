@@ -60,6 +60,13 @@ withNodes("the traffic of a cluster", async (page, cluster, t) => {
     await shows(page, "#events li", "started.");
   });
 
+  await t.test("a namespace shows its size, quota, revision and leader", async () => {
+    await cluster.run("namespace", "create", "shop", "--quota", "1MiB");
+    assertFields(await summaryWhere(({ namespaces }) => namespaces.count === 1), SUMMARY);
+    await shows(page, "#namespaces li", /shop\s+0 B of 1.0 MiB/);
+    await shows(page, "#namespaces li", /Revision 1 · 0 watchers · 0 leases · led by node [123]/);
+  });
+
   await t.test("a node that is killed under load is named, and its past stays", async () => {
     const stop = new AbortController();
     const writers = Array.from({ length: 4 }, async (_, writer) => {

@@ -41,6 +41,8 @@ pub struct NamespaceBody {
     pub keys: u64,
     /// The number of leases.
     pub leases: u64,
+    /// The number of watchers a few seconds ago, on the nodes that responded.
+    pub watchers: u64,
     /// The size of its current keys and values, to which the quota applies.
     pub live_bytes: u64,
     /// The same, with the history.
@@ -165,6 +167,7 @@ impl NamespaceBody {
             revision,
             keys: status.keys,
             leases: status.leases,
+            watchers: 0,
             live_bytes: status.live_bytes,
             stored_bytes: status.stored_bytes,
             quota_bytes: status.settings.quota_bytes,

@@ -14,6 +14,7 @@ use axum::http::Extensions;
 use axum::http::request::Parts;
 use norikv_api::{HealthBody, KeyRange};
 use norikv_placement::{NarrowScope, Tenant, Token};
+use norikv_protocol::namespace::Name;
 use norikv_protocol::{
     Admin, Answer, Call, Compaction, Failure, KnownAccess, NodeStatus, Source, Watch,
 };
@@ -145,6 +146,15 @@ impl<S: Service> Guarded<S> {
     pub async fn health(&self, timeout: Duration) -> Result<HealthBody, Failure> {
         self.authorize(&Call::Map)?;
         self.service.gather_health(&self.caller, timeout).await
+    }
+
+    /// [`Service::gather_watchers`], for an administrator.
+    ///
+    /// # Errors
+    /// As [`Caller::authorize`].
+    pub async fn gather_watchers(&self, timeout: Duration) -> Result<BTreeMap<Name, u64>, Failure> {
+        self.authorize(&Call::ListNamespaces(GroupId(0)))?;
+        Ok(self.service.gather_watchers(timeout).await)
     }
 
     /// [`HealthBody::groups`] and the number of missing members, for a client that may read metrics.

@@ -1,10 +1,12 @@
 //! The interface between the client transports and a node.
 
+use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
 use norikv_api::{DiskBody, HealthBody, LoadBody};
+use norikv_protocol::namespace::Name;
 use norikv_protocol::{Answer, Call, Compaction, Failure, KnownAccess, NodeStatus, Source};
 use norikv_types::{ErrorKind, NodeId, WallMs};
 
@@ -64,6 +66,14 @@ pub trait Service: Send + Sync + 'static {
     ) -> impl Future<Output = Result<HealthBody, Failure>> + Send {
         let why = "this server does not report cluster health";
         async move { Err(Failure::refused(ErrorKind::NotFound, why)) }
+    }
+
+    /// The watchers of each namespace, on the nodes that respond within `timeout`; none by default.
+    fn gather_watchers(
+        &self,
+        _timeout: Duration,
+    ) -> impl Future<Output = BTreeMap<Name, u64>> + Send {
+        async { BTreeMap::new() }
     }
 
     /// Starts to compact the node.

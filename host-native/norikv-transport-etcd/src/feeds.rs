@@ -105,6 +105,15 @@ impl Feeds {
         }
     }
 
+    pub(crate) fn count_watchers(&self) -> BTreeMap<Name, u64> {
+        let feeds = self.0.lock();
+        let count = |shared: &SharedFeed| shared.state.lock().feed.watcher_count() as u64;
+        (feeds
+            .iter()
+            .map(|(name, shared)| (name.clone(), count(shared))))
+        .collect()
+    }
+
     /// Removes the feed of `namespace` unless it has a stream. Returns whether it did.
     fn remove_if_unused(&self, namespace: &Name) -> bool {
         let mut feeds = self.0.lock();

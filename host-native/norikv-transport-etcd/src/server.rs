@@ -1,5 +1,6 @@
 //! Takes a request from its path to its method, and counts the response.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
@@ -11,6 +12,7 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use nori_observe::Meter;
 use norikv_frontend::{Arrival, NamespaceApi, Service};
+use norikv_protocol::namespace::Name;
 use tonic::Code;
 
 use crate::error::Error;
@@ -46,6 +48,12 @@ impl<S: Service> Etcd<S> {
             feeds: Feeds::default(),
             metrics: Metrics::register(meter)?,
         })
+    }
+
+    /// The number of watchers in each namespace that has a watch stream on this node.
+    #[must_use]
+    pub fn count_watchers(&self) -> BTreeMap<Name, u64> {
+        self.feeds.count_watchers()
     }
 
     async fn respond(

@@ -97,6 +97,13 @@ async fn list_all<S: Service>(
             _ => body.unavailable_groups.push(group.0),
         }
     }
+    if !body.namespaces.is_empty() {
+        let timeout = (timeout / 8).min(WATCHERS_TIMEOUT);
+        let watchers = service.gather_watchers(timeout).await?;
+        for namespace in &mut body.namespaces {
+            namespace.watchers = watchers.get(&namespace.name).copied().unwrap_or(0);
+        }
+    }
     body.namespaces
         .sort_by(|left, right| left.name.cmp(&right.name));
     body.unavailable_groups.sort_unstable();
@@ -141,5 +148,7 @@ fn failure_of(name: &Name, rejection: Rejection) -> Failure {
 }
 
 const CONCURRENT_GROUPS: usize = 256;
+/// A node that hangs must not delay every list for long.
+const WATCHERS_TIMEOUT: Duration = Duration::from_secs(1);
 /// Enough for the largest value in base64.
 const LOAD_BYTES_MAX: usize = 3 << 20;

@@ -82,7 +82,10 @@ pub(super) fn table(families: &BTreeMap<String, Family>) -> String {
         let names = code_list(family.labels.keys());
         metrics += &row(&[&name, &family.kind, &names, &family.help]);
         for (label, values) in &family.labels {
-            labels += &row(&[&name, &format!("`{label}`"), &code_list(values.iter())]);
+            // A namespace can have any name.
+            if label != "name" {
+                labels += &row(&[&name, &format!("`{label}`"), &code_list(values.iter())]);
+            }
         }
     }
     metrics + &labels

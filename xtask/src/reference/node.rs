@@ -4,7 +4,7 @@ use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use xshell::{Shell, TempDir, cmd};
@@ -50,12 +50,23 @@ impl Node {
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .spawn()?;
-        Ok(Self {
+        let node = Self {
             process,
             http: address,
             _collector: collector,
             _folder: folder,
-        })
+        };
+        let endpoint = address.to_string();
+        let create = cmd!(
+            shell,
+            "{binary} --endpoint {endpoint} namespace create default"
+        );
+        let deadline = Instant::now() + Duration::from_secs(30);
+        while let Err(error) = create.output() {
+            ensure!(Instant::now() < deadline, "creating a namespace: {error}");
+            std::thread::sleep(Duration::from_millis(100));
+        }
+        Ok(node)
     }
 
     /// The bodies of `GET /metrics` and `GET /metrics/cluster`.

@@ -12,7 +12,7 @@
 //! A group has a [`Transition`] only while it has no Raft here. Each step is durable before the next begins.
 //!
 //! **Invariant: a replica has its whole history or none, and a replica without history does not
-//! count in any quorum** (`docs/internals/node.md`, "Replicas that move").
+//! count in any quorum** (`docs/internals/node.md`, "Moving replicas").
 //!
 //! 1. An empty replica begins only when a leader invites this node *after* this node reported that it has
 //!    none. An invitation names this node's boot, so one from before a restart is ignored.

@@ -54,6 +54,15 @@ pub(crate) struct Survey {
     pub(crate) maintenance_at: Option<WallMs>,
 }
 
+impl NamespaceQuery {
+    /// Lists the namespaces of a group. The result is that of
+    /// [`Call::ListNamespaces`](norikv_protocol::Call::ListNamespaces).
+    pub const LIST: Self = Self {
+        lookup: Lookup::List,
+        now: WallMs(0),
+    };
+}
+
 impl Lookup {
     pub(crate) const fn name(&self) -> Option<&Name> {
         match self {

@@ -1,5 +1,6 @@
 //! Exposes the running node to the client transports.
 
+use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -9,16 +10,21 @@ use std::time::{Duration, Instant};
 use norikv_api::{HealthBody, LoadBody, MapBody, ReportBody, ResourcesBody};
 use norikv_client::{Client, Config, Security};
 use norikv_frontend::{Caller, RateLimit, Service, Statistics};
-use norikv_protocol::{Answer, Call, Compaction, Failure, KnownAccess, NodeStatus, Source};
+use norikv_protocol::namespace::Name;
+use norikv_protocol::{
+    Answer, Call, Compaction, Failure, KnownAccess, NodeStatus, Source, cluster_version,
+};
 use norikv_runtime::{KeyCount, Runtime, RuntimeHandle};
 use norikv_transport_quic::Credentials;
 use norikv_types::{ErrorKind, NodeId};
+use serde::Serialize;
 use tokio::sync::watch;
 
 use super::last_scrape::Scrapes;
+use super::peers::reports_of;
 use super::timeouts::Timeouts;
 use super::traffic::Traffic;
-use super::wildcard;
+use super::{namespaces, wildcard};
 use crate::config::NodeFile;
 use crate::health::{self, Overview, Peers, Survey};
 use crate::telemetry::Telemetry;
@@ -41,10 +47,19 @@ pub(super) struct Node {
     started_at: Instant,
     pub(super) key_count: watch::Sender<Option<KeyCount>>,
     pub(super) traffic: Traffic,
+    pub(super) namespaces: watch::Sender<namespaces::Report>,
     /// When the first of the certificates in use ends, in seconds since 1970; 0 if that is unknown.
     pub(super) certificate_ends_at: AtomicI64,
     /// The fingerprints of the clients' CAs that are in use.
     pub(super) client_authorities: watch::Sender<Vec<String>>,
+}
+
+/// What the console's Traffic view shows.
+#[derive(Serialize)]
+pub(super) struct ClusterTraffic {
+    #[serde(flatten)]
+    summary: Summary,
+    namespaces: namespaces::Overview,
 }
 
 impl Node {
@@ -72,6 +87,7 @@ impl Node {
             started_at: Instant::now(),
             key_count: watch::Sender::default(),
             traffic: Traffic::new(runtime.handle().clone(), file.groups)?,
+            namespaces: watch::Sender::default(),
             certificate_ends_at: AtomicI64::new(0),
             client_authorities: watch::Sender::default(),
         })
@@ -139,16 +155,41 @@ impl Node {
         &self,
         caller: &Caller,
         timeout: Duration,
-    ) -> Result<Summary, Failure> {
+    ) -> Result<ClusterTraffic, Failure> {
         caller.authorize(&self.access(), &Call::Map, self.cluster_time())?;
-        let members = match self.map(timeout / 2).await {
+        let peers = self.peers(timeout / 2).await;
+        let (summary, reports) = tokio::join!(
+            self.traffic.gather(self.file.node, &peers, timeout / 2),
+            self.namespace_reports(&peers, timeout / 2),
+        );
+        Ok(ClusterTraffic {
+            summary,
+            namespaces: namespaces::Overview::of(&reports),
+        })
+    }
+
+    /// The other members.
+    async fn peers(&self, timeout: Duration) -> Vec<u64> {
+        let mut members: Vec<u64> = match self.map(timeout).await {
             Some(map) => (map.members.iter())
                 .filter(|member| member.role != "invited")
                 .map(|member| member.node)
                 .collect(),
             None => self.founders.iter().map(|node| node.0).collect(),
         };
-        Ok((self.traffic.gather(self.file.node, members, timeout / 2)).await)
+        members.retain(|node| *node != self.file.node);
+        members
+    }
+
+    /// This node's report, and those of the `peers` that respond within `timeout`.
+    async fn namespace_reports(&self, peers: &[u64], timeout: Duration) -> Vec<namespaces::Report> {
+        // An older release would let the request time out.
+        if self.cluster_version() < cluster_version::NAMESPACES {
+            return Vec::new();
+        }
+        let reports = reports_of(&self.handle, peers, namespaces::TOPIC, timeout).await;
+        let own = self.namespaces.borrow().clone();
+        reports.into_values().flatten().chain([own]).collect()
     }
 
     /// Gives its reports to each peer that asks, until the future is dropped. The peer has checked
@@ -158,6 +199,7 @@ impl Node {
             let json = match topic {
                 health::TOPIC => serde_json::to_vec(&self.report().await?),
                 traffic::TOPIC => serde_json::to_vec(&self.traffic.report()),
+                namespaces::TOPIC => serde_json::to_vec(&*self.namespaces.borrow()),
                 _ => return None,
             };
             json.ok().map(Into::into)
@@ -257,6 +299,11 @@ impl Service for Node {
             return Err(Failure::refused(ErrorKind::TimedOut, why));
         }
         Ok(health)
+    }
+
+    async fn gather_watchers(&self, timeout: Duration) -> BTreeMap<Name, u64> {
+        let peers = self.peers(timeout).await;
+        namespaces::sum_watchers(&self.namespace_reports(&peers, timeout).await)
     }
 
     fn statistics(&self) -> Statistics {

@@ -31,7 +31,9 @@ use super::memory::Memory;
 use super::service::Node;
 use super::token_recovery::TokenRecovery;
 use super::ui::Ui;
-use super::{LIFECYCLE, Server, certificates, missing_store, open, resources, tuning, wildcard};
+use super::{
+    LIFECYCLE, Server, certificates, missing_store, namespaces, open, resources, tuning, wildcard,
+};
 use crate::config::NodeFile;
 use crate::listen::Listen;
 use crate::telemetry::Telemetry;
@@ -182,8 +184,14 @@ impl Start {
         let mut routes = port.router();
         let identity = Identity::new(file.cluster_id()?, NodeId(node), file.etcd_version()?);
         let etcd = Etcd::new(Arc::clone(&service), identity, handle.metrics());
-        let connections =
-            connections.with_namespaces(Arc::new(etcd.context("counting responses")?));
+        let etcd = Arc::new(etcd.context("counting responses")?);
+        let connections = connections.with_namespaces(Arc::<Etcd<Node>>::clone(&etcd));
+        tasks.spawn(namespaces::measure(
+            handle.clone(),
+            runtime.key_counter(),
+            move || etcd.count_watchers(),
+            service.namespaces.clone(),
+        ));
         let metrics = (connections.clone(), routes.clone());
         // Traces begin in a layer of the router.
         let connections = match telemetry {

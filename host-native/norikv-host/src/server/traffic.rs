@@ -1,17 +1,15 @@
 //! Samples a running node's traffic, and gathers that of its cluster.
 
-use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use anyhow::Result;
-use futures::future::join_all;
 use nori_observe::{Sample, Value};
 use norikv_api::LoadBody;
 use norikv_runtime::RuntimeHandle;
-use norikv_types::NodeId;
 
 use super::gauges::{KEYS, STORE_BYTES};
+use super::peers::reports_of;
 use crate::traffic::{Counters, History, INTERVAL_MS, Metered, Report, Size, Summary, TOPIC};
 
 pub(super) struct Traffic {
@@ -63,20 +61,13 @@ impl Traffic {
         self.history().report(self.handle.recent_events())
     }
 
-    /// Sums up the reports of the node `own`, and of those `members` that answer within `timeout`.
-    pub(super) async fn gather(&self, own: u64, members: Vec<u64>, timeout: Duration) -> Summary {
+    /// Sums up the reports of the node `own`, and of those `peers` that respond within `timeout`.
+    pub(super) async fn gather(&self, own: u64, peers: &[u64], timeout: Duration) -> Summary {
         // Taken first: the reports of a slow round lack the intervals that end during it.
         let (now_ms, report) = (self.handle.cluster_time().0, self.report());
-        let peers = members.into_iter().filter(|node| *node != own);
-        let asked = peers.map(|node| async move { (node, self.ask(NodeId(node), timeout).await) });
-        let mut reports = BTreeMap::from_iter(join_all(asked).await);
+        let mut reports = reports_of(&self.handle, peers, TOPIC, timeout).await;
         reports.insert(own, Some(report));
         Summary::of(own, now_ms, &reports)
-    }
-
-    async fn ask(&self, peer: NodeId, timeout: Duration) -> Option<Report> {
-        let answer = tokio::time::timeout(timeout, self.handle.report_of(peer, TOPIC));
-        serde_json::from_slice(&answer.await.ok()??).ok()
     }
 
     fn history(&self) -> MutexGuard<'_, History> {

@@ -7,8 +7,9 @@ use std::sync::Weak;
 
 use bytes::Bytes;
 use nori_observe::Counter;
-use norikv_node::ports::{Query, Storage};
+use norikv_node::ports::{NamespaceQuery, Query, Storage};
 use norikv_placement::{Placement, SHARD_COUNT, shard_of};
+use norikv_protocol::namespace::{Name, Reply, Revision, Status};
 use norikv_protocol::{Answer, GroupStatus, NodeStatus, Page};
 use norikv_types::{GroupId, ShardId};
 
@@ -65,6 +66,20 @@ impl KeyCounter {
         Some(sample)
     }
 
+    /// The namespaces in the local replica of `group`. They store exact counts, so no key is read.
+    /// Blocks. Returns `None` if the node has stopped or the read fails.
+    #[must_use]
+    pub fn count_namespaces(&self, group: GroupId) -> Option<Vec<(Name, Revision, Status)>> {
+        let query = Box::new(NamespaceQuery::LIST);
+        let Answer::Namespace(response) = self.query(&Query::Namespace { group, query })? else {
+            return None;
+        };
+        match response.result {
+            Ok(Reply::Namespaces(namespaces)) => Some(namespaces),
+            _ => None,
+        }
+    }
+
     /// Adds a group's shards to `sample`. Returns the first shard that was left out, if any.
     fn sample(
         &self,
@@ -100,13 +115,17 @@ impl KeyCounter {
             limit: 1_000,
             bytes_max: 1 << 20,
         };
-        let storage = self.storage.as_ref()?.upgrade()?;
-        let result = ReadPanic::catch(&query, || storage.query(&query))
-            .unwrap_or_else(|panic| Err(panic.recover(&*storage, &self.panic_count)));
-        match result {
-            Ok(Answer::Page(page)) => Some(page),
+        match self.query(&query)? {
+            Answer::Page(page) => Some(page),
             _ => None,
         }
+    }
+
+    fn query(&self, query: &Query) -> Option<Answer> {
+        let storage = self.storage.as_ref()?.upgrade()?;
+        ReadPanic::catch(query, || storage.query(query))
+            .unwrap_or_else(|panic| Err(panic.recover(&*storage, &self.panic_count)))
+            .ok()
     }
 }
 

@@ -101,7 +101,7 @@ async fn list(client: &Client, format: Output) -> Result<()> {
         listed.namespaces.iter().try_for_each(output::json)?;
     } else {
         let mut table = output::table([
-            "NAME", "GROUP", "LEADER", "REVISION", "KEYS", "LEASES", "SIZE", "QUOTA",
+            "NAME", "GROUP", "LEADER", "REVISION", "KEYS", "LEASES", "WATCHERS", "SIZE", "QUOTA",
         ]);
         for namespace in &listed.namespaces {
             table.add_row([
@@ -115,6 +115,7 @@ async fn list(client: &Client, format: Output) -> Result<()> {
                 },
                 namespace.keys.to_string(),
                 namespace.leases.to_string(),
+                namespace.watchers.to_string(),
                 HumanBytes(namespace.live_bytes).to_string(),
                 HumanBytes(namespace.quota_bytes).to_string(),
             ]);

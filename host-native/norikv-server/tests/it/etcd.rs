@@ -16,7 +16,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
 use crate::cluster::Cluster;
-use crate::{http, output_text};
+use crate::{http, output_text, wait_for};
 
 /// A client of the JSON API. Its login is a namespace and a password, joined by a colon, or empty.
 #[derive(Clone)]
@@ -160,6 +160,43 @@ fn dev_serves_keys_leases_and_watches_and_counts_the_responses() {
     ] {
         assert!(metrics.contains(line), "{line}");
     }
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn list_adds_up_the_watchers_of_all_nodes_and_only_the_leader_exports_the_size() {
+    let cluster = Cluster::start();
+    let at = |nth: usize| JsonClient {
+        address: cluster.nodes[nth].http.clone(),
+        login: String::new(),
+    };
+    at(0).put("k", "v");
+    let watches = [0, 1, 1, 2].map(|nth| at(nth).watch());
+    let wait_for_watchers = |count: u64| {
+        wait_for("the watchers", || {
+            let listed = run(&cluster, "namespace list --output json");
+            let listed: Value = serde_json::from_str(&listed).unwrap();
+            (listed["watchers"] == count).then_some(())
+        });
+    };
+    let wait_for_exporters = |line: &str, count: usize| {
+        wait_for(line, || {
+            let scrapes = cluster
+                .nodes
+                .iter()
+                .map(|node| http::get(&node.http, "/metrics"));
+            let scrapes = scrapes.map(|scrape| String::from_utf8(scrape.unwrap().body).unwrap());
+            (scrapes.filter(|text| text.contains(line)).count() == count).then_some(())
+        });
+    };
+    wait_for_watchers(4);
+    wait_for_exporters("norikv_namespace_live_bytes{name=\"default\"} 66\n", 1);
+    wait_for_exporters("norikv_namespace_watchers{name=\"default\"} 2\n", 1);
+
+    drop(watches);
+    wait_for_watchers(0);
+    run(&cluster, "namespace drop default --yes");
+    wait_for_exporters("name=\"default\"", 0);
 }
 
 #[test]

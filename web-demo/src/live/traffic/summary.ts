@@ -13,6 +13,25 @@ export interface Summary {
   busiest: { group: number; requests: number }[];
   group_requests: number;
   events: { at_ms: number; nodes: number[]; text: string; is_fault: boolean }[];
+  namespaces: { count: number; fullest: Namespace[] };
+}
+
+/** As in `GET /admin/namespaces`. */
+export interface Namespace {
+  name: string;
+  id: number;
+  group: number;
+  leader: number;
+  open: boolean;
+  first_revision: number;
+  revision: number;
+  keys: number;
+  leases: number;
+  watchers: number;
+  live_bytes: number;
+  stored_bytes: number;
+  quota_bytes: number;
+  retention_ms: number;
 }
 
 export interface NodeTraffic {

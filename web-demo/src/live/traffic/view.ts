@@ -8,6 +8,7 @@ import { cutOff, seenBy, waiting, type Session, type View } from "../view";
 import { bytes } from "../words";
 import { busiest, errorCodes, events } from "./cards";
 import { chart, type Series } from "./chart";
+import { namespaces } from "./namespaces";
 import { byNode } from "./nodes";
 import { withEarlier, type Summary } from "./summary";
 import { latency, rate, sentence } from "./words";
@@ -67,8 +68,9 @@ export class Traffic implements View {
             ${isPartial ? `Dotted lines show data from fewer than ${count(summary.members, "node")}. A node's history is reset when it restarts.` : ""}
           </p>
         </div>
-        <aside aria-label="Nodes, errors, groups and events" tabindex="0">
-          ${byNode(summary)} ${errorCodes(summary)} ${busiest(summary)} ${events(summary)}
+        <aside aria-label="Nodes, errors, groups, namespaces and events" tabindex="0">
+          ${byNode(summary)} ${errorCodes(summary)} ${busiest(summary)} ${namespaces(summary)}
+          ${events(summary)}
         </aside>
       </main>
     </div>`;

@@ -20,6 +20,8 @@ use crate::corruption::files::{corrupt_value, tamper};
 use crate::corruption::value;
 use crate::{http, norikv, output_text, wait_for};
 
+const SHOP_QUOTA: &str = "norikv_namespace_quota_bytes{name=\"shop\"}";
+
 #[test]
 fn every_alert_has_a_test_and_a_line_in_the_manual() {
     let (rules, manual) = (doc("deploy/alerts.yml"), doc("reference/checks.md"));
@@ -35,7 +37,9 @@ fn every_alert_has_a_test_and_a_line_in_the_manual() {
 fn alerts_and_panels_name_only_metrics_that_exist() {
     let nodes = Nodes::init(1);
     let _node = nodes.start(1, &mut norikv());
-    let known = nodes.healthy(1);
+    nodes.healthy(1);
+    nodes.run("namespace create shop");
+    let known = nodes.scrape_when(1, SHOP_QUOTA, |_| true);
     let panels: serde_json::Value = doc("deploy/dashboard.json").parse().unwrap();
     let text = doc("deploy/alerts.yml") + &panels.to_string();
     let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
@@ -55,6 +59,35 @@ fn read_panic_raises_an_alert() {
     let mut after = before.clone();
     *after.get_mut("norikv_read_panics_total").unwrap() += 1.0;
     assert_fires("NorikvReadPanicked", &before, &after, Then::Stays);
+}
+
+#[test]
+#[ignore = "needs promtool"]
+fn namespace_near_its_quota_raises_an_alert() {
+    let nodes = Nodes::init(1);
+    let _node = nodes.start(1, &mut norikv());
+    nodes.healthy(1);
+    nodes.run("namespace create shop --quota 1000");
+    let before = nodes.scrape_when(1, SHOP_QUOTA, |_| true);
+
+    // A key of one byte and a value of 750 bytes, in base64.
+    let put = format!(r#"{{"key": "aw==", "value": "{}"}}"#, "A".repeat(1_000));
+    let login = format!("authorization: shop:{}", nodes.read("token").trim());
+    let mut curl = Command::new("curl");
+    curl.args([
+        "--fail",
+        "--noproxy",
+        "*",
+        "--header",
+        &login,
+        "--data",
+        &put,
+    ]);
+    curl.arg("--cacert").arg(nodes.path("authority/ca.crt"));
+    succeed(curl.arg(format!("https://{}/v3/kv/put", nodes.addresses[0])));
+    let size = "norikv_namespace_live_bytes{name=\"shop\"}";
+    let after = nodes.scrape_when(1, size, |bytes| bytes > 0.0);
+    assert_fires("NorikvNamespaceAlmostFull", &before, &after, Then::Stays);
 }
 
 #[test]
