@@ -10,7 +10,7 @@ use norikv_frontend::Service;
 use norikv_protocol::namespace::{Action, FeedOutput, Name, ReadId, Request, Response};
 use norikv_protocol::{Answer, Call, Failure};
 use norikv_types::{ErrorKind, Mono};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{Delivery, Feeds, SharedFeed, State};
 
@@ -34,10 +34,12 @@ pub(super) async fn run<S: Service>(
                 let before = std::mem::replace(&mut access, service.access());
                 state.tick(!Arc::ptr_eq(&before, &access));
             }
-            while let Some((id, action)) = state.feed.poll_read(now) {
-                reads.push(read(&*service, &namespace, id, action));
+            let due = Vec::from_iter(std::iter::from_fn(|| state.feed.poll_read(now)));
+            let fan_out = state.distribute();
+            for (id, action) in due {
+                let pause = pause_before(&action, fan_out);
+                reads.push(read(&*service, &namespace, id, action, pause));
             }
-            state.distribute();
             let retry_at = state.feed.poll_timeout(now).unwrap_or(next_tick);
             (retry_at.min(next_tick), !state.outboxes.is_empty())
         };
@@ -59,8 +61,11 @@ pub(super) async fn run<S: Service>(
 }
 
 impl State {
-    fn distribute(&mut self) {
+    /// Returns the number of deliveries.
+    fn distribute(&mut self) -> u32 {
+        let mut count = 0;
         while let Some(output) = self.feed.poll_output() {
+            count += 1;
             let (stream, delivery, is_shared) = match output {
                 FeedOutput::Send {
                     stream,
@@ -79,6 +84,7 @@ impl State {
                 }
             }
         }
+        count
     }
 
     fn tick(&mut self, has_access_changed: bool) {
@@ -91,12 +97,23 @@ impl State {
     }
 }
 
+/// A page costs the node and the clients one response per watcher, however few revisions it has. So after a
+/// page that went to many watchers, the next poll waits for more revisions to collect.
+fn pause_before(action: &Action, fan_out: u32) -> Option<Duration> {
+    let is_wide = matches!(action, Action::Poll(_)) && fan_out > FAN_OUT_WITHOUT_PAUSE;
+    is_wide.then(|| (PAUSE_PER_DELIVERY * fan_out).min(PAUSE_MAX))
+}
+
 async fn read<S: Service>(
     service: &S,
     namespace: &Name,
     id: ReadId,
     action: Action,
+    pause: Option<Duration>,
 ) -> (ReadId, Result<Response, Failure>) {
+    if let Some(pause) = pause {
+        sleep(pause).await;
+    }
     let call = Call::Namespace(Box::new(Request::new(namespace.clone(), action)));
     let result = (service.call(call, READ_TIMEOUT).await).and_then(|answer| match answer {
         Answer::Namespace(response) => Ok(*response),
@@ -111,3 +128,17 @@ async fn read<S: Service>(
 const TICK_INTERVAL: Duration = Duration::from_secs(1);
 /// An idle feed polls this often, and can report progress only after a poll.
 const READ_TIMEOUT: Duration = Duration::from_secs(3);
+const FAN_OUT_WITHOUT_PAUSE: u32 = 128;
+const PAUSE_PER_DELIVERY: Duration = Duration::from_micros(30);
+const PAUSE_MAX: Duration = Duration::from_millis(20);
+
+#[test]
+fn only_a_poll_after_a_wide_page_pauses_and_not_for_long() {
+    use norikv_protocol::namespace::{Changes, Position, Read};
+
+    let poll = Action::Poll(Changes::new(Position::start_of(2)));
+    assert_eq!(pause_before(&poll, 128), None);
+    assert_eq!(pause_before(&poll, 200), Some(Duration::from_millis(6)));
+    assert_eq!(pause_before(&poll, 100_000), Some(PAUSE_MAX));
+    assert_eq!(pause_before(&Action::Read(Read::Status), 200), None);
+}
