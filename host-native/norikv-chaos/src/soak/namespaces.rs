@@ -112,7 +112,7 @@ impl Namespace {
             let response = request("kv/range", json!({ "key": encode(key) })).await?;
             anyhow::Ok(!items(&response["kvs"]).is_empty())
         };
-        let held = put_leased("leases/held", LEASE_TTL_S).await?;
+        let held = put_leased("leases/held", HELD_TTL_S).await?;
         let mut pace = pace(1);
         for second in 0_u64.. {
             pace.tick().await;
@@ -121,8 +121,8 @@ impl Namespace {
                 exists("leases/held").await?,
                 mismatch(format!("{}: a renewed lease has expired", self.name))
             );
-            put_leased(&format!("leases/{second}"), LEASE_TTL_S).await?;
-            if let Some(old) = second.checked_sub(LEASE_TTL_S + GIVE_UP.as_secs()) {
+            put_leased(&format!("leases/{second}"), ABANDONED_TTL_S).await?;
+            if let Some(old) = second.checked_sub(ABANDONED_TTL_S + GIVE_UP.as_secs()) {
                 ensure!(
                     !exists(&format!("leases/{old}")).await?,
                     mismatch(format!("{}: an abandoned lease has not expired", self.name))
@@ -278,4 +278,6 @@ impl Namespace {
 }
 
 const ROUNDS_PER_SECOND: u32 = 4;
-const LEASE_TTL_S: u64 = 60;
+const HELD_TTL_S: u64 = 60;
+/// A lease ends only once one leader has lasted for its TTL, and the faults change leaders about once a minute.
+const ABANDONED_TTL_S: u64 = 20;
