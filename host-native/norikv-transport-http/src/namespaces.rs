@@ -3,6 +3,7 @@
 mod changes;
 mod contents;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::body::Body;
@@ -70,27 +71,21 @@ async fn list_all<S: Service>(
     service.authorize(&Call::ListNamespaces(GroupId(0)))?;
     let stopped = || Failure::refused(ErrorKind::NoLeader, "the node has stopped");
     let status = service.status().await.ok_or_else(stopped)?;
-    let groups = Vec::from_iter(
-        status
-            .groups
-            .iter()
-            .map(|status| (status.group, status.leader)),
-    );
+    let groups = Vec::from_iter(status.groups.iter().map(|status| status.group));
     // Leaves time to respond with what the other groups have returned.
     let deadline = Instant::now() + timeout * 3 / 4;
-    let calls = stream::iter(groups).map(|(group, leader)| async move {
+    let calls = stream::iter(groups).map(|group| async move {
         let call = service.call(Call::ListNamespaces(group), deadline - Instant::now());
-        (group, leader, call.await.and_then(response_in))
+        (group, call.await.and_then(response_in))
     });
     let mut results = calls.buffer_unordered(CONCURRENT_GROUPS);
     let mut body = NamespacesBody::default();
-    while let Some((group, leader, result)) = results.next().await {
+    while let Some((group, result)) = results.next().await {
         match result.map(|response| response.result) {
             Ok(Ok(Reply::Namespaces(listed))) => {
                 for (name, revision, status) in listed {
-                    let mut namespace = NamespaceBody::new(name, group, revision, &status);
-                    namespace.leader = leader.map(|node| node.0);
-                    body.namespaces.push(namespace);
+                    body.namespaces
+                        .push(NamespaceBody::new(name, group, revision, &status));
                 }
             }
             Err(failure) if failure.needs_upgrade => return Err(failure),
@@ -98,9 +93,17 @@ async fn list_all<S: Service>(
         }
     }
     if !body.namespaces.is_empty() {
+        // A node without a replica has only now learned who leads a group that was idle.
+        let status = service.status().await.ok_or_else(stopped)?;
+        let leaders = status
+            .groups
+            .iter()
+            .filter_map(|status| Some((status.group.0, status.leader?.0)));
+        let leaders = BTreeMap::from_iter(leaders);
         let timeout = (timeout / 8).min(WATCHERS_TIMEOUT);
         let watchers = service.gather_watchers(timeout).await?;
         for namespace in &mut body.namespaces {
+            namespace.leader = leaders.get(&namespace.group).copied();
             namespace.watchers = watchers.get(&namespace.name).copied().unwrap_or(0);
         }
     }

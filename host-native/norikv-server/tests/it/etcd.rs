@@ -201,6 +201,31 @@ fn list_adds_up_the_watchers_of_all_nodes_and_only_the_leader_exports_the_size()
 
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
+fn nodes_without_a_replica_list_the_new_leader_at_once() {
+    let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "5"]);
+    let list_at = |node: usize| {
+        let listed = http::get(&cluster.nodes[node].http, "/admin/namespaces");
+        listed.unwrap().json()["namespaces"][0].take()
+    };
+    let mut transfers = 0;
+    for target in 1..=5 {
+        let group = list_at(0)["group"].to_string();
+        // Only a voter can lead.
+        if cluster
+            .run(&["shard", "transfer", &group, &target.to_string()])
+            .status
+            .success()
+        {
+            transfers += 1;
+            let leaders = [0, 1, 2, 3, 4].map(|node| list_at(node)["leader"].as_u64());
+            assert_eq!(leaders, [Some(target); 5]);
+        }
+    }
+    assert!(transfers >= 2);
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
 fn drop_needs_confirmation_and_ends_streams_and_tokens() {
     let cluster = Cluster::start();
     run(&cluster, "namespace create shop --quota 1KiB");
