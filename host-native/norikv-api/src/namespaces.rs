@@ -69,6 +69,17 @@ pub enum NamespaceChangeBody {
         #[serde(default)]
         loading: bool,
     },
+    /// Deletes the contents of a namespace, and begins an import in its place. Its tokens stay valid.
+    Replace {
+        /// Its name.
+        name: Name,
+        /// Its [`id`](NamespaceBody::id), so that a delayed request cannot delete a successor.
+        #[serde(deserialize_with = "crate::whole::number")]
+        id: u64,
+        /// The limits of its successor.
+        #[serde(default)]
+        settings: SettingsBody,
+    },
     /// Changes the limits of a namespace.
     Configure {
         /// Its name.
@@ -80,7 +91,7 @@ pub enum NamespaceChangeBody {
     Load {
         /// Its name.
         name: Name,
-        /// The [`id`](ChangedBody::id) that `create` has returned.
+        /// The [`id`](ChangedBody::id) that `create` or `replace` has returned.
         #[serde(deserialize_with = "crate::whole::number")]
         id: u64,
         /// How many loads came before this one. A repetition changes nothing.
@@ -119,9 +130,6 @@ pub enum NamespaceChangeBody {
         /// Its [`id`](NamespaceBody::id), so that a delayed request cannot delete a successor.
         #[serde(deserialize_with = "crate::whole::number")]
         id: u64,
-        /// Leaves its tokens valid, for a successor with the same name.
-        #[serde(default)]
-        keep_tokens: bool,
     },
 }
 

@@ -184,6 +184,7 @@ fn describe_admin(admin: &Admin) -> String {
 fn describe_namespace(request: &namespace::Request) -> Option<String> {
     let verb = match request.action {
         Action::Write(Write::Create { .. }) => "create",
+        Action::Write(Write::Replace { .. }) => "replace",
         Action::Write(Write::Configure(_)) => "configure",
         Action::Write(Write::Drop { .. }) => "drop",
         _ => return None,

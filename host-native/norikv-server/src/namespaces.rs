@@ -10,7 +10,7 @@ mod import;
 mod pages;
 
 use anyhow::{Result, bail};
-use norikv_api::namespaces::{Name, NamespaceBody, NamespaceChangeBody, NamespacesBody};
+use norikv_api::namespaces::{Name, NamespaceBody, NamespacesBody};
 use norikv_client::Client;
 
 pub(crate) use self::digest::Digest;
@@ -41,15 +41,4 @@ pub(crate) fn check_complete(listed: &NamespacesBody) -> Result<()> {
 pub(crate) const fn is_unused(namespace: &NamespaceBody) -> bool {
     let is_empty = namespace.keys == 0 && namespace.leases == 0;
     !namespace.open || is_empty && namespace.revision == namespace.first_revision
-}
-
-/// Deletes a namespace, but leaves its tokens for the one that takes its place.
-pub(crate) async fn make_way(client: &Client, name: &Name, id: u64) -> Result<()> {
-    let change = NamespaceChangeBody::Drop {
-        name: name.clone(),
-        id,
-        keep_tokens: true,
-    };
-    client.change_namespace(&change).await?;
-    Ok(())
 }

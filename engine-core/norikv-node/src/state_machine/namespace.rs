@@ -128,6 +128,7 @@ impl<'a, V: StateView> Namespace<'a, V> {
                 settings,
                 is_loading,
             }) => self.create(settings, is_loading),
+            NamespaceOp::Write(Write::Replace { id, settings }) => self.replace(id, settings),
             NamespaceOp::Write(Write::Drop { id }) => self.drop_all(id),
             NamespaceOp::Write(Write::Load(load)) => self.import(load),
             NamespaceOp::Write(Write::Open {

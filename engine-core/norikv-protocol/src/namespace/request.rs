@@ -136,6 +136,14 @@ pub enum Write {
     },
     /// Restarts the [delay](limits::sweep_delay_ms) of the next sweep, so that a long read can continue.
     DelaySweep,
+    /// A `Drop` and a loading `Create` in one step, so that clients never find the namespace missing.
+    /// Answered by `Status`.
+    Replace {
+        /// The [`id`](super::Status::id) of the namespace that is deleted.
+        id: LogIndex,
+        /// The settings of its successor.
+        settings: Settings,
+    },
 }
 
 /// A part of an import.
@@ -191,7 +199,8 @@ impl Request {
                 | Write::Drop { .. }
                 | Write::Load(_)
                 | Write::Open { .. }
-                | Write::DelaySweep,
+                | Write::DelaySweep
+                | Write::Replace { .. },
             ) => Scope::Admin,
         }
     }
@@ -341,7 +350,9 @@ impl Write {
         match self {
             Self::Txn(txn) => txn.check(),
             Self::Grant { ttl, .. } => check_ttl(*ttl),
-            Self::Create { settings, .. } | Self::Configure(settings)
+            Self::Create { settings, .. }
+            | Self::Configure(settings)
+            | Self::Replace { settings, .. }
                 if settings.quota_bytes == 0 || settings.retention_ms == 0 =>
             {
                 Err(Rejection::Invalid)
@@ -356,7 +367,8 @@ impl Write {
             | Self::Configure(_)
             | Self::Drop { .. }
             | Self::Open { .. }
-            | Self::DelaySweep => Ok(()),
+            | Self::DelaySweep
+            | Self::Replace { .. } => Ok(()),
         }
     }
 }

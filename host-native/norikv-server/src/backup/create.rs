@@ -164,7 +164,8 @@ impl<'a> Series<'a> {
         let tokens = tokens::fetch(client).await;
         let extras = Extras {
             tokens: tokens.as_deref().ok(),
-            namespaces: matches!(listing, Listing::Open(_)).then_some(saved),
+            listing,
+            namespaces: saved,
         };
         let manifest = publish(
             client,

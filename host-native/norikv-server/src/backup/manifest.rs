@@ -2,6 +2,7 @@
 
 use anyhow::{Result, bail, ensure};
 use bytes::Bytes;
+use norikv_api::namespaces::Name;
 use norikv_api::{HashedTokenBody, VersionBody, cursor};
 use norikv_host::config::Begin;
 use serde::{Deserialize, Serialize};
@@ -54,6 +55,9 @@ pub(crate) struct Manifest {
     /// The open namespaces, by name.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) namespaces: Vec<SavedNamespace>,
+    /// The namespaces that it lacks, because they were being imported, or were dropped meanwhile.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) omitted_namespaces: Vec<Name>,
     /// Whether the backup's token was not allowed to list the namespaces.
     #[serde(default, skip_serializing_if = "core::ops::Not::not")]
     pub(crate) without_namespaces: bool,

@@ -21,12 +21,13 @@ use super::manifest::Object;
 /// A namespace in a manifest. The numbers are those of `NamespaceBody`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct SavedNamespace {
-    name: Name,
+    pub(super) name: Name,
     id: u64,
     first_revision: u64,
     revision: u64,
     keys: u64,
     leases: u64,
+    leases_hash: String,
     live_bytes: u64,
     quota_bytes: u64,
     retention_ms: u64,

@@ -4,6 +4,7 @@
 //! then collects the changes up to a new cut. If another one takes the number, it does both again.
 
 use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
@@ -14,13 +15,16 @@ use norikv_types::{Term, Version};
 use super::changes::Changes;
 use super::cut::{CUT_TIMEOUT, CutKind, Schedule, cut};
 use super::manifest::{FORMAT, FORMAT_WITH_NAMESPACES, Manifest};
-use super::namespaces::SavedNamespace;
+use super::namespaces::{Listing, SavedNamespace};
 use super::{Store, names, now_ms, tokens};
 
-/// What a backup holds besides the native keys. `None` stands for what its token could not read.
+/// What a backup holds besides the native keys.
 pub(super) struct Extras<'a> {
+    /// `None` if its own token could not read them.
     pub(super) tokens: Option<&'a [HashedTokenBody]>,
-    pub(super) namespaces: Option<Vec<SavedNamespace>>,
+    pub(super) listing: Listing,
+    /// Those of `listing` that could be saved.
+    pub(super) namespaces: Vec<SavedNamespace>,
 }
 
 /// Writes the remaining changes of `cluster`, and then the manifest. The changes build on the last
@@ -31,15 +35,25 @@ pub(super) async fn publish(
     cluster: &ReportBody,
     chain: &[&Manifest],
     changes: &mut Changes,
-    Extras { tokens, namespaces }: Extras<'_>,
+    Extras {
+        tokens,
+        listing,
+        namespaces,
+    }: Extras<'_>,
     every_ms: Option<u64>,
 ) -> Result<Manifest> {
     let base = chain.last();
     let same_tokens = tokens.is_some() && tokens == tokens::of(chain);
-    let format = match &namespaces {
-        Some(namespaces) if !namespaces.is_empty() => FORMAT_WITH_NAMESPACES,
-        _ => base.map_or(FORMAT, |base| base.format),
+    let format = match listing.namespaces() {
+        [] => base.map_or(FORMAT, |base| base.format),
+        _ => FORMAT_WITH_NAMESPACES,
     };
+    let saved = BTreeSet::from_iter(namespaces.iter().map(|saved| &saved.name));
+    let listed = listing.namespaces().iter().map(|listed| &listed.name);
+    let omitted_namespaces = listed
+        .filter(|name| !saved.contains(name))
+        .cloned()
+        .collect();
     let mut manifest = Manifest {
         format,
         number: base.map_or(0, |base| base.number),
@@ -55,8 +69,9 @@ pub(super) async fn publish(
         runs: Vec::new(),
         tokens: tokens.filter(|_| !same_tokens).map(<[_]>::to_vec),
         same_tokens,
-        without_namespaces: namespaces.is_none(),
-        namespaces: namespaces.unwrap_or_default(),
+        namespaces,
+        omitted_namespaces,
+        without_namespaces: matches!(listing, Listing::Forbidden),
     };
     for _ in 0..ATTEMPTS {
         manifest.number = manifest

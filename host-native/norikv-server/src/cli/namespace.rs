@@ -81,7 +81,7 @@ pub(crate) struct ImportNamespace {
     /// The namespace's name in the backup [default: NAME].
     #[arg(long, value_name = "NAME", conflicts_with = "from_etcd")]
     pub(crate) source: Option<Name>,
-    /// Verify the backup, and then discard the namespace's contents. Its tokens stay valid.
+    /// Verify the backup, and then discard the namespace's contents. It keeps its tokens, quota and retention.
     #[arg(long, conflicts_with = "from_etcd")]
     pub(crate) replace: bool,
     /// The client URL of a member of etcd. Nothing may write to etcd during the import.

@@ -7,10 +7,10 @@ mod backups;
 pub(super) mod certificates;
 mod configuration;
 mod disk;
+mod namespaces;
 mod notes;
 mod open_files;
 mod permissions;
-mod quotas;
 mod raft_log;
 mod report;
 mod sync;
@@ -73,7 +73,7 @@ pub(super) async fn run(mut target: Target, args: &Doctor, output: Output) -> Re
                 outages = survey.outages();
                 // A group without a leader would only delay the report.
                 if outages.is_empty() {
-                    findings.extend(quotas::check(&client).await);
+                    findings.extend(namespaces::check(&client).await);
                 }
                 cluster = Some(survey.seen.cluster);
             }

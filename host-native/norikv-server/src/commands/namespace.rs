@@ -158,7 +158,6 @@ async fn drop(client: &Client, name: Name, is_confirmed: bool, format: Output) -
     let change = NamespaceChangeBody::Drop {
         name: name.clone(),
         id,
-        keep_tokens: false,
     };
     client.change_namespace(&change).await?;
     match format {

@@ -14,7 +14,7 @@ pub(crate) use self::export::export;
 use self::messages::{
     LeaseId, LeaseLeasesResponse, LeaseTimeToLiveResponse, RangeRequest, RangeResponse,
 };
-use super::{Import, Imported, is_unused, key_after, look_up, make_way};
+use super::{Import, Imported, is_unused, key_after, look_up};
 
 /// Copies all keys and leases of `etcd` into the namespace `name`, which must be new or unused.
 ///
@@ -29,18 +29,19 @@ pub(crate) async fn import(
 ) -> Result<Imported> {
     let (revision, _) = revision_and_count(etcd).await?;
     let leases = leases(etcd).await?;
-    if let Some(existing) = look_up(client, name).await? {
+    let existing = look_up(client, name).await?;
+    if let Some(existing) = &existing {
         ensure!(
-            is_unused(&existing),
+            is_unused(existing),
             "the namespace {name} is in use; choose another name, or drop it first"
         );
         settings = settings.or(SettingsBody::new(
             existing.quota_bytes,
             existing.retention_ms,
         ));
-        make_way(client, name, existing.id).await?;
     }
-    let mut import = Import::begin(client, name, settings, &leases).await?;
+    let replaced_id = existing.map(|existing| existing.id);
+    let mut import = Import::begin(client, name, replaced_id, settings, &leases).await?;
     let mut pages = EtcdPages::new(etcd, revision);
     while let Some((current, items)) = pages.next().await? {
         check_unchanged(revision, current)?;

@@ -3,14 +3,15 @@
 //! **Invariant: clients see all of an import or nothing.** The namespace rejects them until its last step. An
 //! interrupted import leaves it in that state, and the next one replaces it.
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use norikv_api::namespaces::{
     KeyValueBody, KeysQuery, LeaseBody, Name, NamespaceChangeBody, SettingsBody,
 };
 use norikv_client::Client;
+use norikv_protocol::namespace::limits;
 use serde::Serialize;
 
-use super::{Digest, Pages, make_way};
+use super::{Digest, Pages};
 use crate::output;
 
 /// An import in progress.
@@ -18,6 +19,7 @@ pub(crate) struct Import<'a> {
     client: &'a Client,
     name: &'a Name,
     id: u64,
+    settings: SettingsBody,
     loads: u64,
     leases: u64,
     /// The keys for the next load, and their size.
@@ -37,25 +39,24 @@ pub(crate) struct Imported {
 }
 
 impl<'a> Import<'a> {
-    /// Creates the namespace with its `leases`. No open one may have the name.
+    /// Creates the namespace with its `leases`. One that has the name must be named by `replaced_id`.
     pub(crate) async fn begin(
         client: &'a Client,
         name: &'a Name,
+        replaced_id: Option<u64>,
         settings: SettingsBody,
         leases: &[LeaseBody],
     ) -> Result<Self> {
-        let create = NamespaceChangeBody::Create {
-            name: name.clone(),
-            settings,
-            loading: true,
-        };
-        let created = client.change_namespace(&create).await?;
+        let created = client
+            .change_namespace(&beginning(name, replaced_id, settings))
+            .await?;
         let mut import = Self {
             client,
             name,
             id: created
                 .id
                 .context("the node did not return the namespace's id")?,
+            settings,
             loads: 0,
             leases: leases.len() as u64,
             batch: Vec::new(),
@@ -71,6 +72,11 @@ impl<'a> Import<'a> {
     /// Adds a key. Keys must ascend.
     pub(crate) async fn add(&mut self, item: KeyValueBody) -> Result<()> {
         let bytes = item.key.len() + item.value.len();
+        ensure!(
+            item.key.len() <= limits::KEY_BYTES && bytes <= limits::REQUEST_BYTES,
+            "the key {} is too large: a key may have 4 KiB, and 1.5 MiB with its value; delete it, and import again",
+            output::excerpt(&item.key)
+        );
         if self.batch.len() == BATCH_ITEMS || self.batch_bytes + bytes > BATCH_BYTES {
             self.flush().await?;
         }
@@ -117,8 +123,10 @@ impl<'a> Import<'a> {
         let revision = inventory.first_revision;
         let stored = Pages::new(client, name, KeysQuery::at(revision)).digest();
         if stored.await.with_context(unverified)? != self.digest {
-            make_way(client, name, id).await?;
-            bail!("the copy differed from its source, so {name} was dropped; import it again");
+            client
+                .change_namespace(&beginning(name, Some(id), self.settings))
+                .await?;
+            bail!("the copy differed from its source, so {name} was closed; import it again");
         }
         Ok(Imported {
             name: name.clone(),
@@ -139,6 +147,19 @@ impl<'a> Import<'a> {
         self.client.change_namespace(&load).await?;
         self.loads += 1;
         Ok(())
+    }
+}
+
+/// The change that leaves `name` empty and closed to clients.
+fn beginning(name: &Name, replaced_id: Option<u64>, settings: SettingsBody) -> NamespaceChangeBody {
+    let name = name.clone();
+    match replaced_id {
+        Some(id) => NamespaceChangeBody::Replace { name, id, settings },
+        None => NamespaceChangeBody::Create {
+            name,
+            settings,
+            loading: true,
+        },
     }
 }
 

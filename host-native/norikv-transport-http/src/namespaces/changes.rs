@@ -33,6 +33,10 @@ pub(super) async fn apply<S: Service>(
                 },
             )
         }
+        NamespaceChangeBody::Replace { name, id, settings } => {
+            let (id, settings) = (LogIndex(*id), checked(*settings, Settings::default())?);
+            (name, Write::Replace { id, settings })
+        }
         NamespaceChangeBody::Configure { name, settings } => {
             let Reply::Status(status) = reply_in(name, status_of(name).await?)? else {
                 return Err(unexpected_answer());
@@ -66,11 +70,7 @@ pub(super) async fn apply<S: Service>(
             },
         ),
         NamespaceChangeBody::DelaySweep { name } => (name, Write::DelaySweep),
-        NamespaceChangeBody::Drop {
-            name,
-            id,
-            keep_tokens,
-        } => {
+        NamespaceChangeBody::Drop { name, id } => {
             match status_of(name).await?.result {
                 Ok(Reply::Status(status)) if status.id.0 == *id => {}
                 // A retry: the response to the first attempt was lost.
@@ -78,14 +78,18 @@ pub(super) async fn apply<S: Service>(
                 _ => return Err(failure_of(name, Rejection::Outdated)),
             }
             // The tokens go first. If the request is interrupted, none is left to reach a successor.
-            if !keep_tokens {
-                revoke_tokens(service, name, timeout).await?;
-            }
+            revoke_tokens(service, name, timeout).await?;
             (name, Write::Drop { id: LogIndex(*id) })
         }
         _ => return Err(Failure::refused(ErrorKind::Invalid, "unknown change")),
     };
     let response = call(service, name, Action::Write(write), timeout).await?;
+    // Only a load adds data. The usual advice does not fit, since a closed namespace cannot be changed.
+    if response.result == Err(Rejection::QuotaExceeded) {
+        let message =
+            format!("{name}: the keys exceed its quota; import it again with a higher --quota");
+        return Err(Failure::refused(ErrorKind::Invalid, message));
+    }
     let mut body = ChangedBody::default();
     if let Reply::Status(created) = reply_in(name, response)? {
         body.id = Some(created.id.0);

@@ -8,8 +8,10 @@
 //!          └───── Drop ───────┴───┴────────────────┘
 //! ```
 //!
-//! **Invariant: a late or repeated `Load`, `Open` or `Drop` changes nothing.** Each names the `Create` that it
-//! belongs to, and loads are numbered.
+//! `Replace` leads from any state to a new `Loading`.
+//!
+//! **Invariant: a late or repeated `Load`, `Open`, `Replace` or `Drop` changes nothing.** Each names the `Create`
+//! that it belongs to, and loads are numbered.
 
 use norikv_protocol::namespace::{Load, Position, Rejection, Reply, Revision, Settings, limits};
 use norikv_types::{LogIndex, WallMs};
@@ -22,10 +24,20 @@ use crate::state_machine::view::StateView;
 
 impl<V: StateView> Namespace<'_, V> {
     pub(super) fn create(&mut self, settings: Settings, is_loading: bool) -> Result<Reply, Abort> {
-        match self.head.state {
-            State::Open => return Err(Rejection::AlreadyExists.into()),
-            State::Loading { .. } => self.store.clear(),
-            State::Absent => {}
+        if self.head.state == State::Open {
+            return Err(Rejection::AlreadyExists.into());
+        }
+        Ok(self.start_anew(settings, is_loading))
+    }
+
+    pub(super) fn replace(&mut self, id: LogIndex, settings: Settings) -> Result<Reply, Abort> {
+        self.check_id(id)?;
+        Ok(self.start_anew(settings, true))
+    }
+
+    fn start_anew(&mut self, settings: Settings, is_loading: bool) -> Reply {
+        if self.head.state != State::Absent {
+            self.store.clear();
         }
         let revision = if self.head.is_first() {
             1
@@ -42,7 +54,7 @@ impl<V: StateView> Namespace<'_, V> {
         } else {
             self.head.begin_at(revision);
         }
-        Ok(Reply::Status(self.head.status()))
+        Reply::Status(self.head.status())
     }
 
     pub(super) fn drop_all(&mut self, id: LogIndex) -> Result<Reply, Abort> {
@@ -105,12 +117,14 @@ impl<V: StateView> Namespace<'_, V> {
             State::Loading { loads, .. } if loads == all => {}
             _ => return Err(Rejection::Outdated.into()),
         }
-        let lowest = (self.index.0 + self.head.lead).max(source + 1);
         // The source may have gone on after its backup, and so may an earlier import of that. But a revision
         // rises by less than one per microsecond, so adding the time passes them both.
         let microseconds = (self.now.0.saturating_sub(TIME_ORIGIN.0)).saturating_mul(1_000);
         // Even an absurd clock must leave room below the maximum of etcd's `int64`.
-        let revision = lowest + microseconds.min(limits::IMPORTED_REVISION.saturating_sub(lowest));
+        let above_source = (source.saturating_add(microseconds)).min(limits::IMPORTED_REVISION) + 1;
+        // The time is not added to the lead. A later import of this source into another cluster would not know
+        // about that, and would open below this one.
+        let revision = above_source.max(self.index.0 + self.head.lead);
         self.head.lead = revision - self.index.0;
         self.head.begin_at(revision);
         for (id, lease) in self.all_leases()? {

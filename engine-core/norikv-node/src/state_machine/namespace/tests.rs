@@ -284,6 +284,44 @@ fn import_opens_above_all_that_may_have_followed_its_backup() {
 }
 
 #[test]
+fn import_into_a_new_cluster_opens_above_repeated_replacements_in_the_old_one() {
+    let replace = |fixture: &mut Fixture, seconds: u64| {
+        fixture.record.stamp = WallMs(1_800_000_000_000 + seconds * 1_000);
+        let (old_id, settings) = (fixture.status().id, Settings::default());
+        let replace = Write::Replace {
+            id: old_id,
+            settings,
+        };
+        fixture.must(replace.clone());
+        let everything = Range::new(KeyRange::ALL);
+        assert_eq!(
+            fixture.try_page(everything.clone()),
+            Err(Rejection::NotOpen)
+        );
+        let (id, loads, revision) = (fixture.status().id, 0, 1_000);
+        fixture.must(Write::Open {
+            id,
+            loads,
+            revision,
+        });
+        assert_eq!(fixture.try_page(everything).unwrap().count, 0);
+        fixture.must(txn(&[put(0, &VALUE, 0)]));
+        assert_eq!(
+            fixture.run(NamespaceOp::Write(replace)).0,
+            Err(Rejection::Outdated)
+        );
+        fixture.status().first_revision
+    };
+    let mut old = Fixture::new(Settings::default());
+    let mut opened = Vec::from_iter((0..3).map(|seconds| replace(&mut old, seconds)));
+    opened.push(replace(&mut Fixture::new(Settings::default()), 3));
+    assert!(
+        opened.is_sorted_by(|earlier, later| earlier < later),
+        "{opened:?}"
+    );
+}
+
+#[test]
 fn revision_after_a_recovery_is_above_those_of_a_lost_successor() {
     let mut fixture = Fixture::new(Settings::default());
     let survivor = fixture.stored.clone();

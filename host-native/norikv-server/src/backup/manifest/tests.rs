@@ -4,6 +4,7 @@ pub(crate) fn manifest() -> Manifest {
     Manifest {
         format: FORMAT,
         namespaces: Vec::new(),
+        omitted_namespaces: Vec::new(),
         without_namespaces: false,
         number: 2,
         since: Some(1),

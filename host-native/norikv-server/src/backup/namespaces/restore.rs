@@ -4,13 +4,15 @@
 //! verified.**
 
 use anyhow::{Context, Result, bail, ensure};
-use norikv_api::namespaces::{KeysQuery, Name, NamespaceBody, SettingsBody};
+use norikv_api::namespaces::{KeysQuery, Name, SettingsBody};
 use norikv_client::Client;
 
 use super::SavedNamespace;
 use super::read::{Reader, find};
+use super::save::{Listing, list};
 use crate::backup::{Catalog, Choice, Manifest, Progress, Store};
-use crate::namespaces::{Import, Imported, Pages, check_complete, is_unused, look_up, make_way};
+use crate::namespaces::{Import, Imported, Pages, is_unused, look_up};
+use crate::output;
 
 /// Which namespace to import from a backup, and how.
 #[derive(Debug)]
@@ -19,13 +21,13 @@ pub(crate) struct ImportRequest {
     /// The namespace's name in the backup.
     pub(crate) source: Name,
     pub(crate) name: Name,
-    /// The limits that differ from the backup's.
+    /// The limits that differ from those of the existing namespace, or else from the backup's.
     pub(crate) settings: SettingsBody,
     pub(crate) replace: bool,
 }
 
-/// A namespace that the restore of a cluster has to write, and the unused one that it replaces.
-pub(in crate::backup) type Step<'a> = (&'a SavedNamespace, Option<NamespaceBody>);
+/// A namespace that the restore of a cluster has to write, and the ID of the unused one that it replaces.
+pub(in crate::backup) type Step<'a> = (&'a SavedNamespace, Option<u64>);
 
 /// Imports one namespace into a cluster that may be in use. Also returns the backup that it came from.
 pub(crate) async fn import(
@@ -58,52 +60,68 @@ pub(crate) async fn import(
             ),
         }
     };
-    let settings = request.settings.or(settings_of(saved));
+    let existing = look_up(client, name).await?;
+    let settings = request.settings.or(match &existing {
+        Some(existing) => SettingsBody::new(existing.quota_bytes, existing.retention_ms),
+        None => settings_of(saved),
+    });
     ensure!(
         settings.quota_bytes >= Some(saved.live_bytes.max(1)) && settings.retention_ms != Some(0),
-        "the retention must be above 0, and the quota must hold the backup's {} bytes",
+        "--retention must be above 0, and --quota must hold the backup's {} bytes",
         saved.live_bytes
     );
-    if let Some(existing) = look_up(client, name).await? {
-        if !is_unused(&existing) {
-            ensure!(
-                request.replace,
-                "the namespace {name} is in use (keys: {}); add --replace to discard its contents, or import under another name with `--source {source}`",
-                existing.keys
-            );
-            ensure!(
-                backup.cluster == own || !matches!(request.backup, Choice::Newest),
-                "the backups belong to another cluster (this one is {own}); add `--cluster {}` to use them",
-                backup.cluster
-            );
-            Reader::open(store, &chain, saved)?.digest().await?;
-        }
-        make_way(client, name, existing.id).await?;
+    if let Some(existing) = existing.as_ref().filter(|existing| !is_unused(existing)) {
+        ensure!(
+            request.replace,
+            "the namespace {name} is in use (keys: {}); add --replace to discard its contents, or import under another name with `--source {source}`",
+            existing.keys
+        );
+        ensure!(
+            backup.cluster == own || !matches!(request.backup, Choice::Newest),
+            "the backups belong to another cluster (this one is {own}); add `--cluster {}` to use them",
+            backup.cluster
+        );
+        Reader::open(store, &chain, saved)?.digest().await?;
     }
     let reader = Reader::open(store, &chain, saved)?;
-    let imported = copy(client, name, settings, (reader, saved.revision), progress).await?;
+    let replaced_id = existing.map(|existing| existing.id);
+    let imported = copy(
+        client,
+        name,
+        replaced_id,
+        settings,
+        (reader, saved.revision),
+        progress,
+    )
+    .await?;
     Ok((imported, backup.clone()))
 }
 
-/// Finds the namespaces that a new cluster still lacks. It fails if the cluster has other contents under one of
-/// their names, and changes nothing.
+/// Finds the namespaces that a new cluster still lacks. It fails if the cluster has a namespace with other
+/// contents, and changes nothing.
 pub(in crate::backup) async fn plan_restore<'a>(
     client: &Client,
     store: &'a Store,
     chain: &[&'a Manifest],
 ) -> Result<Vec<Step<'a>>> {
-    let Some(backup) = chain.last().filter(|backup| !backup.namespaces.is_empty()) else {
-        return Ok(Vec::new());
-    };
-    let listed = client
-        .namespaces()
-        .await
-        .context("the backup contains namespaces")?;
-    check_complete(&listed)?;
+    let backup = chain.last().expect("a chain has a backup");
+    let listing = list(client).await?;
+    ensure!(
+        matches!(listing, Listing::All(_)) || backup.namespaces.is_empty(),
+        "the backup contains namespaces, which need an admin token and cluster version 6"
+    );
+    let listed = listing.namespaces();
+    let mut in_use = listed.iter().filter(|found| !is_unused(found));
+    if let Some(other) = in_use.find(|found| find(backup, &found.name).is_none()) {
+        bail!(
+            "the cluster is in use: it has the namespace {}, which is not in the backup; restore into a new cluster, or use --prefix and `norikv namespace import`",
+            other.name
+        );
+    }
     let mut steps = Vec::new();
     for saved in &backup.namespaces {
         let name = &saved.name;
-        match listed.namespaces.iter().find(|found| found.name == *name) {
+        match listed.iter().find(|found| found.name == *name) {
             Some(existing) if !is_unused(existing) => {
                 let conflict = || {
                     format!(
@@ -119,8 +137,13 @@ pub(in crate::backup) async fn plan_restore<'a>(
                     stored == wanted && (stored.keys > 0 || existing.keys == 0),
                     conflict()
                 );
+                if existing.revision > existing.first_revision {
+                    output::warn(format!(
+                        "the namespace {name} was restored earlier and has changed since, so it is left as it is; `norikv namespace import {name} --replace` restores it again"
+                    ));
+                }
             }
-            existing => steps.push((saved, existing.cloned())),
+            existing => steps.push((saved, existing.map(|unused| unused.id))),
         }
     }
     Ok(steps)
@@ -133,13 +156,18 @@ pub(in crate::backup) async fn restore_all(
     steps: Vec<Step<'_>>,
     progress: &impl Progress,
 ) -> Result<()> {
-    for (saved, unused) in steps {
+    for (saved, replaced_id) in steps {
         let name = &saved.name;
-        if let Some(unused) = unused {
-            make_way(client, name, unused.id).await?;
-        }
         let source = (Reader::open(store, chain, saved)?, saved.revision);
-        let copied = copy(client, name, settings_of(saved), source, progress).await;
+        let copied = copy(
+            client,
+            name,
+            replaced_id,
+            settings_of(saved),
+            source,
+            progress,
+        )
+        .await;
         copied.with_context(|| format!("restoring the namespace {name}"))?;
     }
     Ok(())
@@ -148,11 +176,13 @@ pub(in crate::backup) async fn restore_all(
 async fn copy(
     client: &Client,
     name: &Name,
+    replaced_id: Option<u64>,
     settings: SettingsBody,
     (mut reader, revision): (Reader<'_>, u64),
     progress: &impl Progress,
 ) -> Result<Imported> {
-    let mut import = Import::begin(client, name, settings, &reader.leases().await?).await?;
+    let leases = reader.leases().await?;
+    let mut import = Import::begin(client, name, replaced_id, settings, &leases).await?;
     while let Some(item) = reader.next().await? {
         import.add(item).await?;
         progress.keys(1);

@@ -9,6 +9,7 @@ use norikv_types::ErrorKind;
 
 use super::parts::PartWriter;
 use super::{Parts, SavedNamespace};
+use crate::backup::manifest::{Object, hash};
 use crate::backup::names::ObjectNames;
 use crate::backup::run::OBJECT_BYTES;
 use crate::backup::{Manifest, Progress, Store};
@@ -17,7 +18,10 @@ use crate::namespaces::{Pages, check_complete, keeping_history, key_after};
 /// The namespaces that a backup should contain.
 #[derive(Debug)]
 pub(in crate::backup) enum Listing {
-    Open(Vec<NamespaceBody>),
+    /// Those that are being imported too.
+    All(Vec<NamespaceBody>),
+    /// The node has an older release, or the cluster is below version 6.
+    Unsupported,
     /// The token cannot tell whether there are any.
     Forbidden,
 }
@@ -32,31 +36,29 @@ struct Saver<'a, P> {
 impl Listing {
     pub(in crate::backup) fn namespaces(&self) -> &[NamespaceBody] {
         match self {
-            Self::Open(namespaces) => namespaces,
-            Self::Forbidden => &[],
+            Self::All(namespaces) => namespaces,
+            Self::Unsupported | Self::Forbidden => &[],
         }
     }
 }
 
 pub(in crate::backup) async fn list(client: &Client) -> Result<Listing> {
     match client.namespaces().await {
-        Ok(mut listed) => {
+        Ok(listed) => {
             check_complete(&listed)?;
-            listed.namespaces.retain(|namespace| namespace.open);
-            Ok(Listing::Open(listed.namespaces))
+            Ok(Listing::All(listed.namespaces))
         }
         Err(Error::Refused(body)) if body.code == ErrorKind::Forbidden => Ok(Listing::Forbidden),
-        // The node has an older release, or the cluster is below version 6.
         Err(Error::Refused(body))
             if matches!(body.code, ErrorKind::Invalid | ErrorKind::NotFound) =>
         {
-            Ok(Listing::Open(Vec::new()))
+            Ok(Listing::Unsupported)
         }
         Err(error) => Err(error.into()),
     }
 }
 
-/// Saves the `listed` namespaces that still exist, as changes since `base` where that is possible.
+/// Saves the `listed` namespaces that are open, as changes since `base` where that is possible.
 pub(in crate::backup) async fn save_all(
     client: &Client,
     store: &Store,
@@ -94,17 +96,13 @@ impl<P: Progress> Saver<'_, P> {
         for namespace in listed {
             let name = &namespace.name;
             let base = bases.iter().find(|base| base.name == *name);
-            if let Some(unchanged) = base.and_then(|base| unchanged(namespace, base)) {
-                saved.push(unchanged);
-            } else {
-                let result = self.save_with_retries(name, base).await;
-                saved.extend(result.with_context(|| format!("backing up the namespace {name}"))?);
-            }
+            let result = self.save_with_retries(name, base).await;
+            saved.extend(result.with_context(|| format!("backing up the namespace {name}"))?);
         }
         Ok(saved)
     }
 
-    /// Returns `None` if the namespace has been dropped.
+    /// Returns `None` if the namespace has been dropped, or is being imported.
     async fn save_with_retries(
         &self,
         name: &Name,
@@ -138,11 +136,15 @@ impl<P: Progress> Saver<'_, P> {
         base: Option<&SavedNamespace>,
     ) -> Result<SavedNamespace> {
         let revision = inventory.revision;
-        let mut leases = self.writer(OBJECT_BYTES);
-        leases.write(&inventory.leases).await?;
-        let leases = leases.finish().await?;
+        // A lease without keys comes and goes without a new revision.
+        let leases_hash = hash(&serde_json::to_vec(&inventory.leases)?);
         let base = base.filter(|base| base.is_continued_by(inventory.id, inventory.first_revision));
-        let parts = if let Some(base) = base {
+        let parts = if base
+            .is_some_and(|base| base.revision == revision && base.leases_hash == leases_hash)
+        {
+            Parts::Unchanged
+        } else if let Some(base) = base {
+            let leases = self.copy_leases(inventory).await?;
             let (mut keys, mut values) =
                 (self.writer(OBJECT_BYTES), self.writer(CHANGES_PART_BYTES));
             self.copy_changes(name, (base.revision, revision), &mut keys, &mut values)
@@ -153,6 +155,7 @@ impl<P: Progress> Saver<'_, P> {
                 values: values.finish().await?,
             }
         } else {
+            let leases = self.copy_leases(inventory).await?;
             let mut values = self.writer(OBJECT_BYTES);
             self.copy(name, KeysQuery::at(revision), &mut values)
                 .await?;
@@ -168,11 +171,18 @@ impl<P: Progress> Saver<'_, P> {
             revision,
             keys: inventory.keys,
             leases: inventory.leases.len() as u64,
+            leases_hash,
             live_bytes: inventory.live_bytes,
             quota_bytes: inventory.quota_bytes,
             retention_ms: inventory.retention_ms,
             parts,
         })
+    }
+
+    async fn copy_leases(&self, inventory: &InventoryBody) -> Result<Vec<Object>> {
+        let mut leases = self.writer(OBJECT_BYTES);
+        leases.write(&inventory.leases).await?;
+        leases.finish().await
     }
 
     /// Asks for the changed values of one page of keys at a time, so that no request scans more than that.
@@ -212,19 +222,6 @@ impl<P: Progress> Saver<'_, P> {
     const fn writer(&self, part_bytes: usize) -> PartWriter<'_> {
         PartWriter::new(self.store, self.names, part_bytes)
     }
-}
-
-/// A lease without keys comes and goes without a new revision. Their number catches most such changes.
-fn unchanged(now: &NamespaceBody, base: &SavedNamespace) -> Option<SavedNamespace> {
-    let is_unchanged = base.is_continued_by(now.id, now.first_revision)
-        && (base.revision, base.leases) == (now.revision, now.leases);
-    is_unchanged.then(|| SavedNamespace {
-        name: base.name.clone(),
-        quota_bytes: now.quota_bytes,
-        retention_ms: now.retention_ms,
-        parts: Parts::Unchanged,
-        ..*base
-    })
 }
 
 /// Whether the namespace was dropped, is being replaced, or no longer has the wanted revision.

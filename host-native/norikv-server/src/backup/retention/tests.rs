@@ -40,3 +40,19 @@ fn an_unread_manifest_keeps_its_possible_bases_while_it_is_needed() {
     assert_eq!(outdated_of_a("a unread a a a2", 1), [3]);
     assert_eq!(outdated_of_a("a unread a2 a", 1), [3, 1]);
 }
+
+#[test]
+fn the_last_backup_with_namespaces_outlasts_those_that_could_not_read_them() {
+    let mut catalog = Catalog::default();
+    for number in 1..=4 {
+        let mut backup = manifest();
+        (backup.number, backup.since) = (number, None);
+        backup.cluster = "a".to_owned();
+        backup.without_namespaces = number > 2;
+        if number == 2 {
+            backup.omitted_namespaces.push(Name::default());
+        }
+        catalog.add(number, Ok(backup));
+    }
+    assert_eq!(outdated(&catalog, "a", 1), [3, 1]);
+}

@@ -89,6 +89,11 @@ fn announce(
     if created.manifest.without_namespaces && (had_tokens || is_full) {
         output::note("this backup has no namespaces: only an admin token can read them");
     }
+    for name in &created.manifest.omitted_namespaces {
+        output::warn(format!(
+            "this backup lacks the namespace {name}, which is being imported or has just been dropped; if its import was interrupted, run that again"
+        ));
+    }
     report::created(&created.manifest, output)
 }
 

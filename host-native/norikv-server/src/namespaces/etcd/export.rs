@@ -16,6 +16,7 @@ use serde::Serialize;
 use super::messages::{LeaseGrantRequest, PutRequest};
 use super::{Etcd, EtcdPages, revision_and_count};
 use crate::namespaces::{Digest, Pages, keeping_history};
+use crate::output;
 
 /// A complete export.
 #[derive(Debug, Serialize)]
@@ -74,7 +75,8 @@ pub(crate) async fn export(
         if let Some(ttl) = ungranted.remove(&put.lease) {
             grant(put.lease, ttl).await?;
         }
-        etcd.call::<()>("KV/Put", &put).await?;
+        let written = etcd.call::<()>("KV/Put", &put).await;
+        written.with_context(|| format!("writing the key {}", output::excerpt(&put.key)))?;
         count_keys(1);
     }
     for (id, ttl) in ungranted {

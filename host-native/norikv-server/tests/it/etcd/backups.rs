@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::{JsonClient, assert_fails, b64, run};
 use crate::cluster::Cluster;
-use crate::{norikv, output_text};
+use crate::{http, norikv, output_text};
 
 fn manifest(store: &Path, number: u64) -> Value {
     let text = fs::read_to_string(store.join(format!("backups/{number:010}.json"))).unwrap();
@@ -95,6 +95,7 @@ fn replacing_needs_a_flag_and_a_sound_backup_and_keeps_the_tokens() {
     let (current, revision) = (client.contents(), client.revision());
 
     let import = format!("namespace import default --from-backup {store}");
+    run(&cluster, "namespace set default --quota 8GiB");
     assert_fails(&cluster, &import, "add --replace");
     let values = &manifest(folder.path(), 1)["namespaces"][0]["parts"]["full"]["values"];
     let part = first_part(folder.path(), values);
@@ -126,7 +127,15 @@ fn replacing_needs_a_flag_and_a_sound_backup_and_keeps_the_tokens() {
     );
     assert_eq!(other.contents(), saved);
 
+    let mut interrupted = client.watch();
     run(&cluster, &format!("{import} --replace"));
+    // After any other error, a client would give up.
+    let end = interrupted.next();
+    assert!(
+        end["code"] == 14 || end["compact_revision"].is_string(),
+        "{end}"
+    );
+    assert!(run(&cluster, "namespace list").contains("8.00 GiB"));
     assert_eq!(client.contents(), saved);
     assert!(client.revision() > revision);
     assert!(run(&cluster, "token list").contains("app"));
@@ -185,6 +194,10 @@ fn restore_of_a_cluster_includes_its_namespaces_and_overwrites_none() {
     assert_fails(&new, &restore, "already has a namespace prod");
     assert!(!new.run(&["get", "native"]).status.success());
     run(&new, "namespace drop prod --yes");
+    run(&new, "namespace create other");
+    JsonClient::new(&new, "other:").put("k", "in use");
+    assert_fails(&new, &restore, "it has the namespace other");
+    run(&new, "namespace drop other --yes");
     for _attempt in 0..2 {
         run(&new, &restore);
         for login in ["", "prod:"] {
@@ -194,6 +207,71 @@ fn restore_of_a_cluster_includes_its_namespaces_and_overwrites_none() {
         }
     }
     assert!(run(&new, "namespace list").contains("3.00 MiB"));
+
+    JsonClient::new(&new, "prod:").put("k", "changed");
+    let repeated = output_text(&new.run(&["backup", "restore", store]));
+    assert!(
+        repeated.contains("prod was restored earlier and has changed"),
+        "{repeated}"
+    );
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn interrupted_replacement_is_reported_and_prune_keeps_the_last_copy() {
+    let (cluster, folder) = (Cluster::start(), tempfile::tempdir().unwrap());
+    let (client, store) = (JsonClient::new(&cluster, ""), folder.path().display());
+    client.put("k", "saved");
+    let saved = client.contents();
+    for _ in 0..2 {
+        run(&cluster, &format!("backup create {store} --full"));
+    }
+    let listed: Value = run(&cluster, "namespace list --output json")
+        .parse()
+        .unwrap();
+    let replace = json!({ "replace": { "name": "default", "id": listed["id"] } }).to_string();
+    let response = http::ask(
+        &client.address,
+        "POST",
+        "/admin/namespaces",
+        &[],
+        replace.as_bytes(),
+    );
+    assert_eq!(response.unwrap().status, 200);
+
+    let created = cluster.run(&["backup", "create", &store.to_string(), "--full"]);
+    assert!(output_text(&created).contains("lacks the namespace default"));
+    assert_fails(&cluster, "doctor", "its import is incomplete");
+    let prune = format!("backup prune {store} --keep 1 --output json");
+    let kept = || run(&cluster, &prune).parse::<Value>().unwrap()["kept"].take();
+    assert_eq!(kept(), json!([2, 3]));
+    run(
+        &cluster,
+        &format!("namespace import default --from-backup {store} --backup 2"),
+    );
+    assert_eq!(client.contents(), saved);
+    run(&cluster, &format!("backup create {store} --full"));
+    assert_eq!(kept(), json!([4]));
+}
+
+#[test]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+fn incremental_backup_notices_that_one_empty_lease_has_replaced_another() {
+    let (cluster, folder) = (Cluster::start(), tempfile::tempdir().unwrap());
+    let (client, store) = (JsonClient::new(&cluster, ""), folder.path().display());
+    for lease in [1, 2] {
+        client.call("lease/grant", &json!({ "ID": lease, "TTL": 600 }));
+        run(&cluster, &format!("backup create {store}"));
+        client.call("lease/revoke", &json!({ "ID": lease }));
+    }
+    run(
+        &cluster,
+        &format!("namespace import default --from-backup {store}"),
+    );
+    assert_eq!(
+        client.call("lease/leases", &json!({}))["leases"],
+        json!([{ "ID": "2" }])
+    );
 }
 
 /// Relays connections to `node`. Before it passes on a request for a page of keys, it calls `on_page`.

@@ -36,7 +36,7 @@ fn import_keeps_revisions_and_export_keeps_the_order_of_creation() {
     assert_fails(
         &cluster,
         &format!("namespace import small --quota 1KiB --from-etcd {url}"),
-        "quota",
+        "with a higher --quota",
     );
 
     assert_fails(

@@ -1,4 +1,4 @@
-//! Finds the namespaces that are close to their quota.
+//! Finds the namespaces that are close to their quota, or closed to clients.
 
 use indicatif::HumanBytes;
 use norikv_api::namespaces::NamespaceBody;
@@ -19,9 +19,19 @@ fn finding(namespace: &NamespaceBody) -> Option<Finding> {
         quota_bytes,
         ..
     } = namespace;
+    if !namespace.open {
+        return Some(Finding::problem(
+            "imports",
+            format!("namespace {name}"),
+            "its import is incomplete, so it rejects clients, and backups omit it",
+            format!(
+                "unless the import is still running, run `norikv namespace import {name}` again"
+            ),
+        ));
+    }
     let is_nearly_full =
         u128::from(*live_bytes) * 100 >= u128::from(*quota_bytes) * WARNING_PERCENT;
-    (namespace.open && is_nearly_full).then(|| {
+    is_nearly_full.then(|| {
         Finding::problem(
             "quota",
             format!("namespace {name}"),
