@@ -109,7 +109,7 @@ def compare(workload: Workload, systems: list[System]) -> plot.Row:
     ours, theirs = map(statistics.median, results)
     ratios = [one / other for one, other in zip(*results, strict=True)]
     cpu_ratio = statistics.median(cpu_us[0]) / statistics.median(cpu_us[1])
-    shown = "{:,.0f}/s" if workload.is_rate else "{:,.2f} ms"
+    shown = "{:,.0f}/s" if workload.is_rate else "{:.3g} ms"
     print(
         f"| {workload.name} | {shown.format(ours)} | {shown.format(theirs)} | {ours / theirs:.2f} "
         f"| {min(ratios):.2f} to {max(ratios):.2f} | {cpu_ratio:.2f} |",
