@@ -10,7 +10,7 @@ mod import;
 mod pages;
 
 use anyhow::{Result, bail};
-use norikv_api::namespaces::{Name, NamespaceBody, NamespacesBody};
+use norikv_api::namespaces::{Name, NamespaceBody, NamespacesBody, SettingsBody};
 use norikv_client::Client;
 
 pub(crate) use self::digest::Digest;
@@ -41,4 +41,9 @@ pub(crate) fn check_complete(listed: &NamespacesBody) -> Result<()> {
 pub(crate) const fn is_unused(namespace: &NamespaceBody) -> bool {
     let is_empty = namespace.keys == 0 && namespace.leases == 0;
     !namespace.open || is_empty && namespace.revision == namespace.first_revision
+}
+
+/// The limits that an import keeps when it replaces `namespace`.
+pub(crate) const fn limits_of(namespace: &NamespaceBody) -> SettingsBody {
+    SettingsBody::new(namespace.quota_bytes, namespace.retention_ms)
 }

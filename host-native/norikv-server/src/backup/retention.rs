@@ -13,7 +13,7 @@ pub(super) fn outdated(catalog: &Catalog, cluster: &str, keep: usize) -> Vec<u64
     let restorable = Vec::from_iter(
         catalog
             .series(cluster)
-            .filter(|it| roots[&it.number].is_ok()),
+            .filter(|backup| roots[&backup.number].is_ok()),
     );
     let Some(oldest) = restorable.get(keep.saturating_sub(1)) else {
         return Vec::new();
@@ -50,8 +50,8 @@ fn last_copies(series: &[&Manifest]) -> Vec<u64> {
         earlier.find(|backup| backup.namespaces.iter().any(|saved| saved.name == *name))
     };
     let copies = newest.omitted_namespaces.iter().filter_map(copy_of);
-    let is_needed = !newest.namespaces.is_empty() || !newest.omitted_namespaces.is_empty();
-    let needed = copies.chain(is_needed.then_some(newest));
+    let knows_namespaces = !newest.namespaces.is_empty() || !newest.omitted_namespaces.is_empty();
+    let needed = copies.chain(knows_namespaces.then_some(newest));
     needed.map(|backup| backup.number).collect()
 }
 

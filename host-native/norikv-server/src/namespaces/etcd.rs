@@ -14,7 +14,7 @@ pub(crate) use self::export::export;
 use self::messages::{
     LeaseId, LeaseLeasesResponse, LeaseTimeToLiveResponse, RangeRequest, RangeResponse,
 };
-use super::{Import, Imported, is_unused, key_after, look_up};
+use super::{Import, Imported, is_unused, key_after, limits_of, look_up};
 
 /// Copies all keys and leases of `etcd` into the namespace `name`, which must be new or unused.
 ///
@@ -35,10 +35,7 @@ pub(crate) async fn import(
             is_unused(existing),
             "the namespace {name} is in use; choose another name, or drop it first"
         );
-        settings = settings.or(SettingsBody::new(
-            existing.quota_bytes,
-            existing.retention_ms,
-        ));
+        settings = settings.or(limits_of(existing));
     }
     let replaced_id = existing.map(|existing| existing.id);
     let mut import = Import::begin(client, name, replaced_id, settings, &leases).await?;

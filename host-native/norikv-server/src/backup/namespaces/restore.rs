@@ -11,7 +11,7 @@ use super::SavedNamespace;
 use super::read::{Reader, find};
 use super::save::{Listing, list};
 use crate::backup::{Catalog, Choice, Manifest, Progress, Store};
-use crate::namespaces::{Import, Imported, Pages, is_unused, look_up};
+use crate::namespaces::{Import, Imported, Pages, is_unused, limits_of, look_up};
 use crate::output;
 
 /// Which namespace to import from a backup, and how.
@@ -62,7 +62,7 @@ pub(crate) async fn import(
     };
     let existing = look_up(client, name).await?;
     let settings = request.settings.or(match &existing {
-        Some(existing) => SettingsBody::new(existing.quota_bytes, existing.retention_ms),
+        Some(existing) => limits_of(existing),
         None => settings_of(saved),
     });
     ensure!(
