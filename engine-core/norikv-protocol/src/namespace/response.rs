@@ -131,7 +131,7 @@ pub enum Rejection {
     NotFound,
     AlreadyExists,
     NotOpen,
-    /// A `Drop`, `Load` or `Open` was meant for another state of the namespace.
+    /// A `Drop`, `Load`, `Open` or `Replace` was meant for another state of the namespace.
     Outdated,
     Compacted {
         /// The oldest revision that a new request can name.

@@ -8,7 +8,7 @@
 //!          └───── Drop ───────┴───┴────────────────┘
 //! ```
 //!
-//! `Replace` leads from any state to a new `Loading`.
+//! `Replace` leads from `Loading` or `Open` to a new `Loading`.
 //!
 //! **Invariant: a late or repeated `Load`, `Open`, `Replace` or `Drop` changes nothing.** Each names the `Create`
 //! that it belongs to, and loads are numbered.
@@ -32,6 +32,10 @@ impl<V: StateView> Namespace<'_, V> {
 
     pub(super) fn replace(&mut self, id: LogIndex, settings: Settings) -> Result<Reply, Abort> {
         self.check_id(id)?;
+        // A dropped namespace keeps its ID.
+        if self.head.state == State::Absent {
+            return Err(Rejection::NotFound.into());
+        }
         Ok(self.start_anew(settings, true))
     }
 

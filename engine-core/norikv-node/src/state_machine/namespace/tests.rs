@@ -322,6 +322,19 @@ fn import_into_a_new_cluster_opens_above_repeated_replacements_in_the_old_one() 
 }
 
 #[test]
+fn late_replace_does_not_recreate_a_dropped_namespace() {
+    let mut fixture = Fixture::new(Settings::default());
+    let (id, settings) = (fixture.status().id, Settings::default());
+    fixture.must(Write::Drop { id });
+    let late = NamespaceOp::Write(Write::Replace { id, settings });
+    assert_eq!(fixture.run(late).0, Err(Rejection::NotFound));
+    assert_eq!(
+        fixture.try_page(Range::new(KeyRange::ALL)),
+        Err(Rejection::NotFound)
+    );
+}
+
+#[test]
 fn revision_after_a_recovery_is_above_those_of_a_lost_successor() {
     let mut fixture = Fixture::new(Settings::default());
     let survivor = fixture.stored.clone();
