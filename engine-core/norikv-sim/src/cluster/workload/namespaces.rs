@@ -268,13 +268,20 @@ impl NamespaceClients {
             (Action::Read(Read::Status), Some(Ok(Reply::Status(status))))
                 if self.pace == Pace::Everything && self.draw.below(12) == 0 =>
             {
-                Some(Action::Write(Write::Drop { id: status.id }))
+                Some(self.draw.drop_or_replace(status.id))
+            }
+            // Another administrator may not have seen the drop yet.
+            (Action::Write(Write::Drop { id }), Some(Ok(_))) if self.draw.below(3) == 0 => {
+                Some(self.draw.drop_or_replace(id))
             }
             (Action::Write(write), Some(Ok(reply))) => self.draw.continue_import(&write, &reply),
             // These may be repeated.
-            (Action::Write(write @ (Write::Load(_) | Write::Open { .. })), None) => {
-                Some(Action::Write(write))
-            }
+            (
+                Action::Write(
+                    write @ (Write::Replace { .. } | Write::Load(_) | Write::Open { .. }),
+                ),
+                None,
+            ) => Some(Action::Write(write)),
             _ => None,
         };
         let worker = &mut self.workers[nth];

@@ -248,7 +248,11 @@ impl Model {
             }
         };
         match write {
-            Write::Create { .. } | Write::Drop { .. } | Write::Load(_) | Write::Open { .. } => {
+            Write::Create { .. }
+            | Write::Replace { .. }
+            | Write::Drop { .. }
+            | Write::Load(_)
+            | Write::Open { .. } => {
                 return Ok((state.administer(entry, write, actual.revision)?, Vec::new()));
             }
             _ => state.check_open()?,
@@ -288,6 +292,8 @@ impl Model {
                 state.settings = *settings;
                 Reply::Done
             }
+            // The model does not know when a sweep is due.
+            Write::DelaySweep => Reply::Done,
             write => unreachable!("the model has no {write:?}"),
         };
         Ok((reply, Vec::new()))

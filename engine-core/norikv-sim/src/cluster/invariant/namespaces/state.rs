@@ -80,7 +80,10 @@ impl State {
         write: &Write,
         revision: Revision,
     ) -> Result<Reply, Rejection> {
-        if let Write::Drop { id } | Write::Load(Load { id, .. }) | Write::Open { id, .. } = write
+        if let Write::Drop { id }
+        | Write::Replace { id, .. }
+        | Write::Load(Load { id, .. })
+        | Write::Open { id, .. } = write
             && (*id != self.id || self.id == LogIndex(0))
         {
             let is_unused = self.id == LogIndex(0);
@@ -99,15 +102,15 @@ impl State {
                 },
                 _,
             ) => {
-                *self = Self {
-                    id: entry.at.index,
-                    settings: *settings,
-                    phase: Phase::Loading(0),
-                    ..Self::default()
-                };
+                *self = Self::loading(entry, *settings);
                 if !is_loading {
                     self.open(revision, entry);
                 }
+                return Ok(Reply::Status(self.status()));
+            }
+            (Write::Replace { .. }, Phase::Absent) => return Err(Rejection::NotFound),
+            (Write::Replace { settings, .. }, _) => {
+                *self = Self::loading(entry, *settings);
                 return Ok(Reply::Status(self.status()));
             }
             (Write::Drop { id }, _) => {
@@ -134,6 +137,15 @@ impl State {
             _ => return Err(Rejection::Outdated),
         }
         Ok(Reply::Done)
+    }
+
+    fn loading(entry: Applied, settings: Settings) -> Self {
+        Self {
+            id: entry.at.index,
+            settings,
+            phase: Phase::Loading(0),
+            ..Self::default()
+        }
     }
 
     fn load(&mut self, load: &Load) -> Result<(), Rejection> {

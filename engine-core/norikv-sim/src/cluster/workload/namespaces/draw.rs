@@ -104,6 +104,7 @@ impl Draw {
                 lease: self.lease(),
                 lists_keys: self.one_in(2),
             }),
+            96 if self.one_in(2) => Action::Write(Write::DelaySweep),
             96 => Action::Read(Read::Leases),
             97 => Action::Write(Write::Configure(self.settings())),
             _ => Action::Read(Read::Status),
@@ -135,10 +136,20 @@ impl Draw {
         })
     }
 
+    pub(super) fn drop_or_replace(&mut self, id: LogIndex) -> Action {
+        if self.one_in(2) {
+            return Action::Write(Write::Drop { id });
+        }
+        let settings = self.settings();
+        Action::Write(Write::Replace { id, settings })
+    }
+
     /// The step of an import after `write` has succeeded, if it is part of one.
     pub(super) fn continue_import(&mut self, write: &Write, reply: &Reply) -> Option<Action> {
         Some(Action::Write(match (write, reply) {
-            (Write::Create { .. }, Reply::Status(status)) if !status.is_open => {
+            (Write::Create { .. } | Write::Replace { .. }, Reply::Status(status))
+                if !status.is_open =>
+            {
                 self.load(status.id, 0)
             }
             (Write::Load(_), _) if self.one_in(4) => write.clone(),
