@@ -166,3 +166,34 @@ fn beginning(name: &Name, replaced_id: Option<u64>, settings: SettingsBody) -> N
 /// Both are below the limits of a load, so that only a single key can be too large.
 const BATCH_ITEMS: usize = 4_096;
 const BATCH_BYTES: usize = 1 << 20;
+
+#[cfg(test)]
+mod tests {
+    use norikv_client::Config;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn error_names_a_key_that_is_too_large() {
+        // Nothing is sent, so the client needs no node.
+        let client = Client::new(Config::new(["127.0.0.1:0"]));
+        let mut import = Import {
+            client: &client,
+            name: &Name::default(),
+            id: 1,
+            settings: SettingsBody::default(),
+            loads: 0,
+            leases: 0,
+            batch: Vec::new(),
+            batch_bytes: 0,
+            digest: Digest::default(),
+        };
+        let long_key = format!("/long/{}", "k".repeat(limits::KEY_BYTES));
+        for (key, value_bytes) in [(long_key.as_str(), 0), ("/large", limits::REQUEST_BYTES)] {
+            let mut item = KeyValueBody::default();
+            (item.key, item.value) = (key.to_owned().into(), vec![0; value_bytes].into());
+            let error = import.add(item).await.unwrap_err().to_string();
+            assert!(error.contains(&key[..6]), "{error}");
+        }
+    }
+}

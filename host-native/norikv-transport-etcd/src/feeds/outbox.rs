@@ -79,3 +79,26 @@ impl Outbox {
         (self.charge).set(usize::try_from(queued_bytes + self.held_bytes).unwrap_or(usize::MAX));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use futures::FutureExt;
+
+    use super::*;
+
+    #[test]
+    fn held_events_count_until_a_tick_finds_them_gone() {
+        let budget = Budget::default();
+        let has_room = || budget.room_for(1).now_or_never().is_some();
+        let (mut outbox, _receiver) = Outbox::new(&budget);
+        outbox.tick(1 << 30);
+        assert!(!has_room());
+        outbox.unsent_bytes = 10;
+        outbox.charge_now();
+        assert!(!has_room());
+        outbox.note_sent(10);
+        assert!(!has_room());
+        outbox.tick(0);
+        assert!(has_room());
+    }
+}
