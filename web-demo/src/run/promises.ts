@@ -55,6 +55,9 @@ export const BREACHES: Partial<Record<string, string>> = {
   "outage-unreported": "an unreported outage",
   "forwarded-lost": "a request got no response",
   "not-serial": "not serializable",
+  "namespace-wrong": "incorrect namespace state",
+  "revision-reused": "a revision was reused",
+  "lease-ended-early": "a lease ended too early",
 };
 
 const ANSWERS: Partial<Record<string, string>> = {
