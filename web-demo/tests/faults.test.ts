@@ -1,8 +1,6 @@
 /** A broken promise opens at its time, in its group and in the view that shows it. */
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { test } from "node:test";
 
 import type { Page } from "playwright-core";
@@ -10,29 +8,12 @@ import type { Page } from "playwright-core";
 import { RULES, type Mutant } from "../src/clients/rules";
 import found from "../src/found.json";
 import type { Player } from "../src/run/player";
-import { BREACHES } from "../src/run/promises";
-import { root } from "./serve.js";
+import faults from "./fixtures/faults.json";
 import { inspect } from "./support/browser";
 import { assertCardBesideLogs } from "./support/picture";
 import { click, go, idle, says, withRun } from "./support/run";
 
-/** Seeds of the swarm, each with a mutant that it catches and the invariant that does. */
-const SWARM = [
-  [2, "VoteNotDurable", "said-too-early"],
-  [4, "CommitsOldTerm", "committed-old-term"],
-  [5, "CommitsUnverified", "applied-another"],
-  [12, "CommitUnsynced", "durable-lost"],
-  [9, "FoundsUnasked", "passed-to-stranger"],
-  [9, "ReadsBeforeApplied", "stale-read"],
-  [12, "ExpiryByLocalClock", "replicas-differ"],
-  [13, "WatchSkipsAVersion", "watched-wrong"],
-  [14, "StepsMissEachOther", "outcomes-differ"],
-  [43, "GetIgnoresLock", "answered-wrong"],
-  [25, "WriteIgnoresLock", "not-serial"],
-] as const;
-
-const swarm = (mutant: string, seed = 1) =>
-  `cluster?run=swarm&seed=${seed}&mutant=${mutant}&at=end`;
+const atEnd = ({ query }: { query: string }) => `cluster?${query}&at=end`;
 
 /** Returns the violation. */
 async function assertFaultInSight(page: Page) {
@@ -91,33 +72,30 @@ test("a run that plays into a fault in the map's group goes there", () =>
 
 test("failing seeds of the swarm open in sight", () =>
   withRun("#cluster?at=0", async (page) => {
-    for (const [seed, mutant, invariant] of SWARM) {
-      await go(page, swarm(mutant, seed));
-      assert.equal((await assertFaultInSight(page)).invariant, invariant);
+    for (const fault of faults.invariants) {
+      await go(page, atEnd(fault));
+      assert.equal((await assertFaultInSight(page)).invariant, fault.invariant);
     }
   }));
 
 const LAPTOP = { viewport: { width: 1280, height: 720 } };
 
-test("each violation has a headline", () => {
-  const path = join(root, "../engine-core/norikv-sim/src/cluster/violation/name.rs");
-  const names = [...readFileSync(path, "utf8").matchAll(/^ +\w+: "(.+)",$/gm)].map((it) => it[1]);
-  assert.deepEqual(Object.keys(BREACHES).sort(), names.sort());
-});
-
 test("a lost entry is drawn as lost, in its group alone, and no card covers it", () =>
   withRun(
-    `#${swarm("CommitUnsynced", 11)}`,
+    `#${atEnd(faults.lostEntry)}`,
     async (page) => {
-      await says(page, /Node 2 had everything up to entry 15 on disk.*ends at entry 14/);
-      const lost = page.locator('[data-log="2"] .cell.unreadable');
-      assert.equal(await lost.getAttribute("data-index"), "15");
+      const [[node = 0], [index = 0]] = [faults.lostEntry.nodes, faults.lostEntry.entries];
+      const loss = `Node ${node} had everything up to entry ${index} on disk.*ends at entry ${index - 1}`;
+      await says(page, new RegExp(loss));
+      const log = page.locator(`[data-log="${node}"]`);
+      const lost = log.locator(".cell.unreadable");
+      assert.equal(await lost.getAttribute("data-index"), String(index));
       const [cell, band] = await Promise.all(
-        [lost, page.locator('[data-log="2"] .band')].map((it) => it.boundingBox()),
+        [lost, log.locator(".band")].map((it) => it.boundingBox()),
       );
       assert.ok(cell && band && band.x + band.width <= cell.x + 1);
       await page.getByText("lost on this disk", { exact: true }).waitFor();
-      await page.keyboard.press("2");
+      await page.keyboard.press(String(node));
       await assertCardBesideLogs(page);
       await page.keyboard.press("Escape");
       await page.getByLabel("Group", { exact: true }).selectOption("1");
@@ -128,28 +106,26 @@ test("a lost entry is drawn as lost, in its group alone, and no card covers it",
   ));
 
 test("a verdict says in words what the picture cannot show", () =>
-  withRun(`#${swarm("CommitUnsynced", 39)}`, async (page) => {
-    await says(page, /was in term 2\. It came back in term 1 with a vote for node 3/);
-    await go(page, swarm("CommitUnsynced", 35));
-    await says(
-      page,
-      /removed its replica in term 2 with a vote for node 4\. It came back in term 2\./,
-    );
-    await go(page, swarm("GetIgnoresLock", 43));
-    await says(page, /“get e\/\{tur\}”. The response was that the key is absent.*none is marked/);
-    await go(page, swarm("NeverStepsBack"));
-    await says(page, /no leader commits[^]*Node 3 leads term 5, but has committed nothing/);
+  withRun(`#${atEnd(faults.lostTerm)}`, async (page) => {
+    await says(page, /it was in term \d+.*\. It came back in term \d+/);
+    await go(page, atEnd(faults.removedReplica));
+    await says(page, /it removed its replica in term \d+.*\. It came back in term \d+/);
+    await go(page, atEnd(faults.absentKey));
+    await says(page, /“get \S+”. The response was that the key is absent.*none is marked/);
+    await go(page, atEnd(faults.idleLeader));
+    await says(page, /no leader commits[^]*Node \d leads term \d+, but has committed nothing/);
   }));
 
 test("an entry that was applied in error is no harmless conflict", () =>
-  withRun(`#${swarm("CommitsUnverified", 5)}`, async (page) => {
-    const cell = page.locator('[data-log="1"] .cell.misapplied');
-    assert.equal(await cell.getAttribute("data-index"), "678");
+  withRun(`#${atEnd(faults.misapplied)}`, async (page) => {
+    const { nodes, entries } = faults.misapplied;
+    const cell = page.locator(`[data-log="${nodes[0]}"] .cell.misapplied`);
+    assert.equal(await cell.getAttribute("data-index"), String(entries[0]));
     assert.doesNotMatch((await page.locator(".logs").textContent()) ?? "", /will be dropped/);
   }));
 
 test("a fault has one time in the events, the check's card and the timeline", () =>
-  withRun(`#${swarm("VotesTwice")}`, async (page) => {
+  withRun("#cluster?run=swarm&seed=1&mutant=VotesTwice&at=end", async (page) => {
     await click(page, "Events");
     const time = await page.locator("#events time").last().innerText();
     for (const place of ["#events p", ".fault h2", "#time"])

@@ -155,7 +155,16 @@ function raft(seed: number) {
     .cut();
   require(node(take.frame(), heir).role === "pre_candidate");
   const isAlone = (it: ClusterFrame) => require(inRole(it, "follower").length === 3);
-  take.until(100, (it) => (isAlone(it), inRole(it, "candidate").length));
+  const arrivals = new Map<number, number>();
+  take.until(100, (it) => {
+    isAlone(it);
+    for (const { from, arrives, items } of it.messages)
+      if (items.some(({ kind }) => kind === "pre_vote_reply")) arrivals.set(from, arrives);
+    // A busy node handles a reply after the picture has delivered it.
+    const hasMajority = [...arrivals.values()].filter((at) => at <= it.at).length >= 2;
+    require(hasMajority === inRole(it, "candidate").includes(heir));
+    return hasMajority;
+  });
   take.cut("preVote").until(100, (it) => (isAlone(it), holders(it, "no-op").includes(heir)));
   take.cut("election").act(`kill.${FIRST}`, `restart.${FIRST}`);
   take.until(600, (it) => it.nodes.every((own) => own.commit === 5 && has(30)(own)), { stride: 4 });
@@ -188,6 +197,8 @@ function partition(take: Take, heir: number, partner: number) {
     { stride: 5 },
   );
   const [third = 0] = ids(take.frame(), isThird);
+  // The step on timeouts says that leadership returns to the preferred node.
+  require(third !== FIRST);
   take.cut("rival").act(`set.${third}.0.50`);
   take.until(300, (it) => ids(it, has(50)).length === 3 && answered(50)(it));
   require(node(take.frame(), heir).role === "follower");
@@ -297,7 +308,7 @@ function transfer(seed: number) {
   take.until(300, (it) => isLocked(node(it, coordinator)) && isLocked(node(take.frame(1), other)));
   const [lockedAt, acts] = [take.at, [...take.acts]];
   take.cut("locks").until(200, (it) => holders(it, "commit").length === 3);
-  require(take.frame().nodes.every(isLocked));
+  require([take.frame(), take.frame(1)].every(({ nodes }) => nodes.every(isLocked)));
   take.cut("decision").act(`kill.${coordinator}`);
   take.until(100, (it) => it.events.some(({ what }) => what.kind === "failed")).cut("death");
   take.until(800, (it) => it.nodes.some(has(70)));
@@ -306,7 +317,7 @@ function transfer(seed: number) {
   const isAborted = (it: ClusterFrame) =>
     node(it, heir).log.some(([, , fate, content]) => content === "abort" && fate === "committed");
   take.cut("successor").until(1_000, isAborted);
-  require(living(take.frame(1)).every(isLocked));
+  require(living(take.frame()).every(has(70)) && living(take.frame(1)).every(isLocked));
   take.cut("late").until(500, () => living(take.frame(1)).every(has(80)), { stride: 2 });
   take.cut("finish");
 

@@ -1,4 +1,4 @@
-/** `npm run find`: finds the runs of the lessons, the tour and the mutants anew. The last two go into `src/found.json`. */
+/** `npm run find`: finds all pinned runs anew. Those of the tour and the mutants go into `src/found.json`. */
 
 import { writeFileSync } from "node:fs";
 
@@ -8,6 +8,7 @@ import { AWAITED, campaign } from "../src/run/events";
 import { OPENS_AT_MS as START } from "../src/run/goal";
 import type { RunEvent } from "../src/run/types";
 import { open } from "./engine";
+import "./find-faults";
 import "./find-lessons";
 
 /** The acts of a run, given its leader and a follower. */
