@@ -304,7 +304,7 @@ impl Run<'_> {
         steps
             .add("commands of edge, the demo and the harnesses", commands)
             .needs(&[CURL, GIT, KILL, NODE, PYTHON])
-            .uses(&[setup::ROCKSDB])
+            .uses(&[setup::ROCKSDB, setup::ETCDCTL])
             .for_releases();
         steps
             .add("Spin's SDKs", || self.spin_sdks())

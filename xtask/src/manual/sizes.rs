@@ -9,6 +9,7 @@ const SIZES: &[(&str, &str)] = &[
         "--minutes 0.05 --clients 2 --disks never",
     ),
     ("norikv-chaos cluster", "--minutes 0.05 --clients 2"),
+    ("norikv-chaos etcd", "--short --minutes 0.3 --clients 4"),
     ("norikv-chaos failover", "--kills 1"),
     ("norikv-chaos partial", "--minutes 0.05 --clients 2"),
     ("norikv-chaos soak", "--minutes 0.05 --data-mib 4"),

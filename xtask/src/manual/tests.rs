@@ -196,6 +196,22 @@ fn sizes_replace_flags_of_the_same_name() {
     assert_eq!(sizes::scale_down("norikv sim --seed 42"), None);
 }
 
+/// Only `--all` runs these commands, so a missing size would otherwise show just before a release.
+#[test]
+fn every_command_that_runs_for_minutes_is_scaled_down() {
+    let shell = tools::at_root().unwrap();
+    for page in followed() {
+        let text = shell.read_file(page.path).unwrap();
+        for (_, command) in reader::commands(page, &text) {
+            let line = &command.text;
+            if line.contains(" --minutes ") && !line.contains(" --plan") {
+                let smaller = sizes::scale_down(line);
+                assert!(smaller.is_some(), "add `{line}` to sizes.rs");
+            }
+        }
+    }
+}
+
 #[test]
 fn an_installation_uses_the_checkout_and_a_folder_of_its_own() {
     let line = "cargo install --locked --git https://github.com/norikv/norikv norikv-edge";

@@ -106,18 +106,18 @@ pub(super) const MEMBERSHIP: Page = Page {
     ..Page::PLAIN
 };
 
+const OLDER_BINARY: (&str, &[Note]) = ("older", &[With("path/to/older", "target/release")]);
+
 pub(super) const CHAOS: Page = Page {
     path: "host-native/norikv-chaos/README.md",
-    notes: &[
-        ALL_OPEN,
-        ("older", &[With("path/to/older", "target/release")]),
-    ],
+    notes: &[ALL_OPEN, OLDER_BINARY, ("chaos etcd", &[Needs("etcdctl")])],
     ..Page::PLAIN
 };
 
 pub(super) const REAL_PROCESSES: Page = Page {
     path: "docs/internals/real-processes.md",
-    ..CHAOS
+    notes: &[ALL_OPEN, OLDER_BINARY],
+    ..Page::PLAIN
 };
 
 pub(super) const BENCH: Page = Page {
