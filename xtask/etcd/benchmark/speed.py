@@ -6,7 +6,7 @@ import statistics
 import subprocess
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -33,11 +33,11 @@ def workloads(programs: Programs) -> list[Workload]:
     rate, median_ms = partial(tool_rate, programs), partial(tool_median_ms, programs)
     puts = "--key-size=64 --val-size=256 --key-space-size=100000"
     commands = {"put": puts, "txn-put": puts, "range": "key --consistency=l"}
-    sizes = [(1, 1, 2_000), (16, 6, 12_000), (256, 12, 30_000)]
+    sizes = [(1, 1, 2_100), (16, 6, 12_000), (256, 12, 30_000)]
     requests = [
         Workload(
             f"`{name}`, {clients} client{'s' if clients > 1 else ''}",
-            partial(rate, f"{name} {flags} --clients={clients} --conns={conns} --total={total}"),
+            partial(request_rate, programs, f"{name} {flags} --clients={clients}", conns, total),
             total,
         )
         for name, flags in commands.items()
@@ -67,6 +67,18 @@ def run_tool(programs: Programs, arguments: str, system: System) -> str:
 def tool_rate(programs: Programs, arguments: str, system: System) -> float:
     # `watch` first reports how fast it has created its watchers.
     return float(re.findall(r"Requests/sec:\s*(\S+)", run_tool(programs, arguments, system))[-1])
+
+
+def request_rate(
+    programs: Programs, arguments: str, conns: int, total: int, system: System
+) -> float:
+    # The tool gives each connection one endpoint. A single connection would measure only the first
+    # node, which may lead in one system and follow in the other, so it visits each node in turn.
+    visits = [[each] for each in system.endpoints] if conns == 1 else [system.endpoints]
+    arguments += f" --conns={conns} --total={total // len(visits)}"
+    return statistics.harmonic_mean(
+        tool_rate(programs, arguments, replace(system, endpoints=endpoints)) for endpoints in visits
+    )
 
 
 def tool_median_ms(programs: Programs, arguments: str, system: System) -> float:
