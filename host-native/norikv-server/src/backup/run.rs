@@ -50,10 +50,8 @@ impl RunWriter {
 
     async fn flush(&mut self) -> Result<()> {
         let lines = core::mem::take(&mut self.lines);
-        let compressed = tokio::task::spawn_blocking(move || zstd::encode_all(&lines[..], LEVEL));
-        let compressed = compressed.await?.context("compressing")?;
         let keys = core::mem::take(&mut self.keys);
-        let object = self.store.put(self.names.take(), compressed, keys).await?;
+        let object = store_part(&self.store, &self.names, lines, keys).await?;
         self.objects.push(object);
         Ok(())
     }
@@ -127,6 +125,18 @@ impl<'a> RunReader<'a> {
     }
 }
 
+/// Compresses `text`, which has `lines` lines, and stores it under the next of `names`.
+pub(super) async fn store_part(
+    store: &Store,
+    names: &ObjectNames,
+    text: Vec<u8>,
+    lines: u64,
+) -> Result<Object> {
+    let compressed = tokio::task::spawn_blocking(move || zstd::encode_all(&text[..], LEVEL));
+    let compressed = compressed.await?.context("compressing")?;
+    store.put(names.take(), compressed, lines).await
+}
+
 /// Reads an object and verifies every byte.
 pub(super) async fn read(store: &Store, object: &Object) -> Result<Vec<Change>> {
     let compressed = store.get_verified(object).await?;
@@ -169,4 +179,4 @@ pub(super) const PART_BYTES_MAX: u64 = 16 << 20;
 /// Uncompressed size at which the writer starts a new object. A restore holds one object in memory.
 pub(super) const OBJECT_BYTES: usize = 4 << 20;
 /// The zstd compression level. It keeps up with a scan and at least halves the size of the text.
-pub(super) const LEVEL: i32 = 3;
+const LEVEL: i32 = 3;

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::io::{BufRead, BufReader, Read};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use norikv_api::namespaces::{KeyValueBody, LeaseBody};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use crate::backup::Store;
 use crate::backup::manifest::Object;
 use crate::backup::names::ObjectNames;
-use crate::backup::run::{LEVEL, PART_BYTES_MAX, corrupt_part};
+use crate::backup::run::{PART_BYTES_MAX, corrupt_part, store_part};
 
 /// What the lines of a part are.
 #[derive(Debug, Clone, Copy)]
@@ -84,9 +84,7 @@ impl<'a> PartWriter<'a> {
             std::mem::take(&mut self.text),
             std::mem::take(&mut self.lines),
         );
-        let compressed = tokio::task::spawn_blocking(move || zstd::encode_all(&text[..], LEVEL));
-        let compressed = compressed.await?.context("compressing")?;
-        let object = self.store.put(self.names.take(), compressed, lines).await?;
+        let object = store_part(self.store, self.names, text, lines).await?;
         self.objects.push(object);
         Ok(())
     }
