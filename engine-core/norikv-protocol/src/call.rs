@@ -12,7 +12,7 @@ use norikv_types::GroupId;
 
 use crate::{
     Admin, Count, Cut, Delete, DeleteRange, Execute, Get, GetGroup, Idempotency, Increment, Put,
-    Scan, ScanShards, Turn, Txn, Watch, cluster_version, namespace,
+    Scan, ScanShards, SnapshotLease, SnapshotScan, Turn, Txn, Watch, cluster_version, namespace,
 };
 
 /// One request of a client.
@@ -30,7 +30,7 @@ pub enum Call {
     Count(Count),
     /// Reads one key.
     Get(Get),
-    /// Reads a page of keys in byte order.
+    /// Reads a page of keys in byte order, each group at its own time.
     Scan(Scan),
     /// Reads a page of one group, shard by shard.
     ScanShards(ScanShards),
@@ -63,6 +63,10 @@ pub enum Call {
     /// Starts a branch in the group's current term, unless it has one. Answered like `Branches`. It
     /// changes no key, so a reader may send it.
     StartBranch(GroupId),
+    /// Reads a page of keys from one state of all groups.
+    SnapshotScan(Box<SnapshotScan>),
+    /// Renews or releases the snapshot of a scan. Answered by [`Absent`](crate::Response::Absent).
+    SnapshotLease(SnapshotLease),
 }
 
 /// How the front ends and the node treat a call.
@@ -109,6 +113,8 @@ impl Call {
             | Self::Get(_)
             | Self::GetGroup(_)
             | Self::Scan(_)
+            | Self::SnapshotScan(_)
+            | Self::SnapshotLease(_)
             | Self::ScanShards(_)
             | Self::Watch(_)
             | Self::Cut(_)
@@ -140,6 +146,8 @@ impl Call {
             | Self::Branches(_)
             | Self::StartBranch(_)
             | Self::Scan(_)
+            | Self::SnapshotScan(_)
+            | Self::SnapshotLease(_)
             | Self::ScanShards(_)
             | Self::Watch(_)
             | Self::Admin(_)
@@ -169,6 +177,8 @@ impl Call {
             | Self::Branches(_)
             | Self::StartBranch(_)
             | Self::Scan(_)
+            | Self::SnapshotScan(_)
+            | Self::SnapshotLease(_)
             | Self::ScanShards(_)
             | Self::Watch(_)
             | Self::Admin(_)
@@ -193,6 +203,8 @@ impl Call {
             | Self::Branches(_)
             | Self::StartBranch(_)
             | Self::Scan(_)
+            | Self::SnapshotScan(_)
+            | Self::SnapshotLease(_)
             | Self::ScanShards(_)
             | Self::Watch(_) => Scope::Read,
             Self::Execute(call) if !call.txn.writes() => Scope::Read,
@@ -227,6 +239,10 @@ impl Call {
             | Self::ScanShards(ScanShards { prefix: key, .. })
             | Self::Watch(Watch { prefix: key, .. }) => own = Some(&key[..]),
             Self::Scan(scan) => own = Some(scan.listing.bounds.narrow(&scan.prefix)),
+            Self::SnapshotScan(read) if !read.keys.is_empty() => listed = read.keys.iter(),
+            Self::SnapshotScan(read) => {
+                own = Some(read.scan.listing.bounds.narrow(&read.scan.prefix));
+            }
             Self::Count(Count { walk, .. }) | Self::DeleteRange(DeleteRange { walk, .. }) => {
                 own = Some(walk.bounds.narrow(&walk.prefix));
             }
@@ -241,7 +257,8 @@ impl Call {
             | Self::Leaders
             | Self::SetLeaders(_)
             | Self::Namespace(_)
-            | Self::ListNamespaces(_) => {}
+            | Self::ListNamespaces(_)
+            | Self::SnapshotLease(_) => {}
         }
         let others = txn.into_iter().flat_map(Txn::keys).chain(listed);
         own.into_iter().chain(others.map(|key| &key[..]))
@@ -261,6 +278,9 @@ impl Call {
             Self::Namespace(request) if request.is_restore() => {
                 Some(("the age of a backup", cluster_version::SHORT_REVISIONS))
             }
+            Self::SnapshotScan(read) if !read.keys.is_empty() => {
+                Some(("a snapshot of many keys", cluster_version::SNAPSHOT_READS))
+            }
             // Administrative calls run before the cluster serves data, and an older member could not read
             // this entry of the map.
             Self::SetLeaders(_) => Some(("a preference for leaders", cluster_version::MIN)),
@@ -275,6 +295,8 @@ impl Call {
             | Self::Get(_)
             | Self::GetGroup(_)
             | Self::Scan(_)
+            | Self::SnapshotScan(_)
+            | Self::SnapshotLease(_)
             | Self::ScanShards(_)
             | Self::Watch(_)
             | Self::Cut(_)
@@ -304,6 +326,8 @@ impl Call {
             | Self::Get(_)
             | Self::GetGroup(_)
             | Self::Scan(_)
+            | Self::SnapshotScan(_)
+            | Self::SnapshotLease(_)
             | Self::ScanShards(_)
             | Self::Cut(_)
             | Self::Turn(_)

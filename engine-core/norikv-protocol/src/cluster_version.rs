@@ -28,3 +28,5 @@ pub const NAMESPACE_PROVENANCE: u16 = 7;
 /// Groups retain the idempotency keys that come without an age, and every transaction is logged as a
 /// [`Txn`](crate::Txn) (format 10).
 pub const RETAINED_KEYS: u16 = 7;
+/// Nodes validate reads of many keys, pin snapshots and pause ranges of keys. Cuts use the same rounds.
+pub const SNAPSHOT_READS: u16 = 7;

@@ -21,6 +21,7 @@ mod reads;
 mod replica;
 pub mod request;
 mod response;
+mod snapshot;
 mod source;
 mod status;
 mod turn;
@@ -43,6 +44,9 @@ pub use ranges::{Bounds, Count, DeleteRange, Listing, Position, Walk, Walked};
 pub use reads::{Get, GetGroup, Scan, ScanShards, Watch};
 pub use replica::{Configuration, PeerState, PeerStatus, ReplicaStatus, Role};
 pub use response::{Holder, Replicas, Response, WatchPage};
+pub use snapshot::{
+    Continuity, FirstPage, Resume, SnapshotId, SnapshotLease, SnapshotPage, SnapshotScan,
+};
 pub use source::Source;
 pub use status::{GroupStatus, LockStatus, MapStatus, NodeStatus, RepairState, WaitingMove};
 pub use turn::Turn;

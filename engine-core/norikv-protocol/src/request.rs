@@ -14,7 +14,7 @@ use crate::namespace::{self, Name, Reply, Revision, Status};
 use crate::{
     Admin, Branches, Call, Corruption, Count, Cut, Delete, DeleteRange, Execute, Executed, Get,
     GetGroup, GroupPosition, Increment, Page, Put, ReplicaComparison, Replicas, Response,
-    SalvagePage, Scan, ScanShards, Turn, Walked, Watch, WatchPage,
+    SalvagePage, Scan, ScanShards, SnapshotLease, SnapshotPage, SnapshotScan, Turn, Walked, Watch, WatchPage,
 };
 
 /// A [`Call`] that names the type of its response.
@@ -61,6 +61,9 @@ request!(Get => Option<Found>, |get| Call::Get(get),
     Response::Absent => None);
 request!(GetGroup => Page, |get| Call::GetGroup(get), Response::Page(page) => page);
 request!(Scan => Page, |scan| Call::Scan(scan), Response::Page(page) => page);
+request!(SnapshotScan => SnapshotPage, |read| Call::SnapshotScan(Box::new(read)),
+    Response::SnapshotPage(page) => *page);
+request!(SnapshotLease => (), |lease| Call::SnapshotLease(lease), Response::Absent => ());
 request!(ScanShards => Page, |scan| Call::ScanShards(scan), Response::Page(page) => page);
 request!(Count => Walked, |step| Call::Count(step), Response::RangeCounted { walked, .. } => walked);
 request!(DeleteRange => Walked, |step| Call::DeleteRange(step),

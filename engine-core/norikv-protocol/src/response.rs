@@ -10,7 +10,7 @@ use norikv_types::{GroupId, LogIndex, NodeId, Version, WallMs};
 
 use crate::{
     Branches, Change, Corruption, EditResult, Executed, GroupPosition, Page, ReplicaComparison,
-    SalvagePage, StepAnswer, Walked, WatchEvent, namespace,
+    SalvagePage, SnapshotPage, StepAnswer, Walked, WatchEvent, namespace,
 };
 
 /// The response to a successful [`Call`](crate::Call).
@@ -130,6 +130,8 @@ pub enum Response {
     Namespace(Box<namespace::Response>),
     /// The branches of a group.
     Branches(Box<Branches>),
+    /// A page of a [`SnapshotScan`](crate::SnapshotScan).
+    SnapshotPage(Box<SnapshotPage>),
 }
 
 /// A lock that a read has met.

@@ -21,7 +21,8 @@ pub enum Expect {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Consistency {
-    /// Sees every write acknowledged before it, confirmed by a majority.
+    /// Sees every write acknowledged before it, confirmed by a majority. A read of many keys shows them at one
+    /// point in time.
     Linearizable,
     /// Linearizable as long as clocks drift less than the configured bound and no clock stops.
     /// Contacts no other node. The node's setting `lease_reads` turns it off.
@@ -31,6 +32,9 @@ pub enum Consistency {
     /// Linearizable, served by the nearest replica: it asks the leader for the read index and
     /// answers once it has applied up to that index. The leader reads no data.
     Follower,
+    /// Linearizable for each key. A read of many keys reads each group at its own time, which is faster while
+    /// they are being written.
+    PerGroup,
 }
 
 /// Part of a scan's result. The next page is asked for with the last key as `after`.
@@ -98,6 +102,7 @@ impl Consistency {
             Self::Lease => "lease",
             Self::StaleOk => "stale_ok",
             Self::Follower => "follower",
+            Self::PerGroup => "per_group",
         }
     }
 }

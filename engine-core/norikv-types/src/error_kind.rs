@@ -73,6 +73,8 @@ pub enum ErrorKind {
     Unauthenticated,
     /// The token does not allow this.
     Forbidden,
+    /// The snapshot of a scan or a count no longer exists; start it again.
+    SnapshotLost,
 }
 
 impl ErrorKind {
@@ -89,6 +91,7 @@ impl ErrorKind {
             | Self::Overflow
             | Self::SeveralGroups
             | Self::Compacted
+            | Self::SnapshotLost
             | Self::IdempotencyExpired
             | Self::Unauthenticated
             | Self::Forbidden => Remedy::Fix,
@@ -121,6 +124,7 @@ impl ErrorKind {
             Self::IdempotencyExpired => "idempotency_expired",
             Self::Unauthenticated => "unauthenticated",
             Self::Forbidden => "forbidden",
+            Self::SnapshotLost => "snapshot_lost",
         }
     }
 }

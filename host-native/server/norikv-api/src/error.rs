@@ -95,7 +95,7 @@ pub const fn http_status(kind: ErrorKind) -> u16 {
         ErrorKind::Forbidden => 403,
         ErrorKind::NotFound => 404,
         ErrorKind::NotANumber | ErrorKind::Overflow => 409,
-        ErrorKind::Compacted | ErrorKind::IdempotencyExpired => 410,
+        ErrorKind::Compacted | ErrorKind::IdempotencyExpired | ErrorKind::SnapshotLost => 410,
         ErrorKind::PreconditionFailed => 412,
         ErrorKind::TooLarge => 413,
         ErrorKind::IdempotencyMismatch => 422,
@@ -132,6 +132,9 @@ pub const fn next_step(kind: ErrorKind, applied: Applied) -> &'static str {
         }
         (ErrorKind::Compacted, _) => {
             "start a new watch from now and scan for the missed changes; the response contains the oldest position"
+        }
+        (ErrorKind::SnapshotLost, _) => {
+            "discard the pages that you have read, and start again; `per_group` consistency needs no snapshot"
         }
         (ErrorKind::Unauthenticated, _) => {
             "send a token: `Authorization: Bearer TOKEN` over HTTP; `norikv` reads it from --token-file FILE, from NORIKV_TOKEN, or from the file `token` in --data-dir; if every admin token is lost, `norikv token recover` creates one"

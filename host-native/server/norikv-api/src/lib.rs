@@ -93,6 +93,12 @@ pub const WATCH_CURSOR: &str = "norikv-watch-cursor";
 /// The value of `Prefer` that moves a scan's [`WATCH_CURSOR`] into a first line of the body, a
 /// [`WatchLine::Cursor`]. The header may be too large for a proxy.
 pub const CURSOR_IN_BODY: &str = "watch-cursor=body";
+/// The value of `Prefer` with which a scan or a count asks for one snapshot over all its requests. It is no
+/// parameter, since release 0.1.3 rejects those that it does not know.
+pub const ONE_SNAPSHOT: &str = "snapshot";
+/// The response header with the [`Continuity`](norikv_protocol::Continuity) of a page or a count. Release 0.1.3
+/// sends none, and takes no snapshot.
+pub const SNAPSHOT: &str = "norikv-snapshot";
 /// The header with the real method of a `POST` whose body is a query too long for a proxy.
 pub const METHOD_OVERRIDE: &str = "x-http-method-override";
 /// The response header with a value's remaining time to live in milliseconds. It is absent if the
