@@ -232,6 +232,7 @@ pub(crate) fn payload_bytes(reply: &Response) -> usize {
         | Response::Turn { .. }
         | Response::Compared(_)
         | Response::Rebuilding { .. }
+        | Response::SnapshotPage(_)
         | Response::Branches(_) => 0,
     }
 }

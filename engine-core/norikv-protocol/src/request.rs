@@ -14,7 +14,8 @@ use crate::namespace::{self, Name, Reply, Revision, Status};
 use crate::{
     Admin, Branches, Call, Corruption, Count, Cut, Delete, DeleteRange, Execute, Executed, Get,
     GetGroup, GroupPosition, Increment, Page, Put, ReplicaComparison, Replicas, Response,
-    SalvagePage, Scan, ScanShards, SnapshotLease, SnapshotPage, SnapshotScan, Turn, Walked, Watch, WatchPage,
+    SalvagePage, Scan, ScanShards, SnapshotLease, SnapshotPage, SnapshotScan, Turn, Walked, Watch,
+    WatchPage,
 };
 
 /// A [`Call`] that names the type of its response.

@@ -117,6 +117,8 @@ pub(crate) fn of_client(
         | Call::Count(_)
         | Call::Get(_)
         | Call::Scan(_)
+        | Call::SnapshotScan(_)
+        | Call::SnapshotLease(_)
         | Call::ScanShards(_)
         | Call::Watch(_)
         | Call::Admin(_)

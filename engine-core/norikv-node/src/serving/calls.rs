@@ -51,6 +51,8 @@ pub(crate) fn classify(cx: &Context, version: u16, call: Call) -> Route {
         Call::ChangeMap(_) | Call::Leaders | Call::SetLeaders(_) => return Route::MapTask(call),
         Call::Watch(watch) => return Route::Watch(watch),
         Call::Scan(scan) => return Route::Scan(scan),
+        Call::SnapshotScan(read) => return Route::Scan(read.scan),
+        Call::SnapshotLease(_) => return Route::Map,
         Call::Namespace(request) => return Route::Namespace(request),
     };
     debug_assert!(

@@ -12,8 +12,8 @@ use core::fmt::Write as _;
 use bytes::Bytes;
 use norikv_placement::{SHARD_COUNT, shard_of_prefix};
 use norikv_protocol::{
-    Action, Call, Count, Cut, Delete, DeleteRange, Execute, Expiry, Failure, Get, Increment, Scan,
-    ScanShards, Turn, Txn, Watch,
+    Action, Bounds, Call, Count, Cut, Delete, DeleteRange, Execute, Expiry, Failure, Get,
+    Increment, Scan, Turn, Txn, Watch,
 };
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, ShardId};
 
@@ -65,47 +65,28 @@ pub(crate) fn check(
         Call::Count(Count { walk, .. }) | Call::DeleteRange(DeleteRange { walk, .. }) => {
             check_shard(walk.start.shard)?;
         }
-        Call::Scan(Scan { limit: 0, .. })
-        | Call::ScanShards(ScanShards { limit: 0, .. })
-        | Call::Watch(Watch { limit: 0, .. }) => {
-            let message = "the limit must be at least 1";
-            return Err(Failure::rejected(ErrorKind::Invalid, message));
+        Call::ScanShards(scan) => {
+            check_limit(scan.limit)?;
+            check_shard(scan.shard)?;
         }
-        Call::ScanShards(scan) => check_shard(scan.shard)?,
         Call::Admin(_)
         | Call::Map
         | Call::ChangeMap(_)
         | Call::Cut(_)
         | Call::Leaders
+        | Call::SnapshotLease(_)
         // Its own limits give a rejection, and not a failure.
         | Call::Namespace(_)
         | Call::SetLeaders(_) => {}
-        Call::Scan(Scan {
-            cursor, listing, ..
-        }) => {
-            if let Some(delimiter) = &listing.delimiter {
-                if delimiter.is_empty() {
-                    return Err(Failure::rejected(
-                        ErrorKind::Invalid,
-                        "the delimiter is empty",
-                    ));
-                }
-                within(
-                    "a delimiter",
-                    delimiter.len(),
-                    cx.config.limits.key_bytes_max,
-                )?;
-            }
-            check_cursor(cx, cursor)?;
-            let groups = cx.router.groups();
-            let named: BTreeSet<GroupId> = cursor.iter().map(|(group, _)| *group).collect();
-            if !named.is_empty() && named.len() as u64 != u64::from(groups) {
-                let named = named.len();
-                let message = format!("the previous page's cursor has {named} of {groups} groups");
-                return Err(Failure::rejected(ErrorKind::Invalid, message));
-            }
+        Call::Scan(scan) => check_scan(cx, scan)?,
+        Call::SnapshotScan(read) => {
+            check_scan(cx, &read.scan)?;
+            read.keys.iter().try_for_each(|key| check_key(cx, key))?;
         }
-        Call::Watch(watch) => check_cursor(cx, &watch.cursor)?,
+                Call::Watch(watch) => {
+            check_limit(watch.limit)?;
+            check_cursor(cx, &watch.cursor)?;
+        }
         Call::ListNamespaces(group) | Call::Branches(group) | Call::StartBranch(group) => {
             if group.0 >= cx.router.groups() {
                 let message = format!("this cluster has no {group}");
@@ -131,11 +112,8 @@ pub(crate) fn clamp(cx: &Context, mut call: Call) -> Call {
         Count::KEYS_MAX
     };
     let (prefix, after, bounds) = match &mut call {
-        Call::Scan(scan) => (
-            &mut scan.prefix,
-            scan.after.as_mut(),
-            Some(&mut scan.listing.bounds),
-        ),
+        Call::Scan(scan) => range_of(scan),
+        Call::SnapshotScan(read) => range_of(&mut read.scan),
         Call::ScanShards(scan) => (&mut scan.prefix, scan.after.as_mut(), None),
         Call::Watch(Watch { prefix, .. }) | Call::Cut(Cut::Probe(prefix)) => (prefix, None, None),
         Call::Count(Count { walk, .. }) | Call::DeleteRange(DeleteRange { walk, .. }) => {
@@ -152,6 +130,7 @@ pub(crate) fn clamp(cx: &Context, mut call: Call) -> Call {
         | Call::Execute(_)
         | Call::Get(_)
         | Call::GetGroup(_)
+        | Call::SnapshotLease(_)
         | Call::Cut(_)
         | Call::Turn(_)
         | Call::Namespace(_)
@@ -177,9 +156,44 @@ pub(crate) fn clamp(cx: &Context, mut call: Call) -> Call {
     call
 }
 
+/// The prefix of a scan, the key after which it begins, and its bounds.
+const fn range_of(scan: &mut Scan) -> (&mut Bytes, Option<&mut Bytes>, Option<&mut Bounds>) {
+    let bounds = Some(&mut scan.listing.bounds);
+    (&mut scan.prefix, scan.after.as_mut(), bounds)
+}
+
 /// The group of all keys that begin with `prefix`, if the prefix has a whole tag.
 pub(crate) fn group_of_prefix(cx: &Context, prefix: &[u8]) -> Option<GroupId> {
     shard_of_prefix(prefix).map(|shard| cx.router.group_of(shard))
+}
+
+fn check_scan(cx: &Context, scan: &Scan) -> Result<(), Failure> {
+    check_limit(scan.limit)?;
+    if let Some(delimiter) = &scan.listing.delimiter {
+        if delimiter.is_empty() {
+            let message = "the delimiter is empty";
+            return Err(Failure::rejected(ErrorKind::Invalid, message));
+        }
+        let bytes_max = cx.config.limits.key_bytes_max;
+        within("a delimiter", delimiter.len(), bytes_max)?;
+    }
+    check_cursor(cx, &scan.cursor)?;
+    let groups = cx.router.groups();
+    let named: BTreeSet<GroupId> = scan.cursor.iter().map(|(group, _)| *group).collect();
+    if !named.is_empty() && named.len() as u64 != u64::from(groups) {
+        let named = named.len();
+        let message = format!("the previous page's cursor has {named} of {groups} groups");
+        return Err(Failure::rejected(ErrorKind::Invalid, message));
+    }
+    Ok(())
+}
+
+fn check_limit(limit: u32) -> Result<(), Failure> {
+    if limit == 0 {
+        let message = "the limit must be at least 1";
+        return Err(Failure::rejected(ErrorKind::Invalid, message));
+    }
+    Ok(())
 }
 
 fn check_shard(shard: ShardId) -> Result<(), Failure> {

@@ -139,6 +139,7 @@ fn encode(reply: Response) -> Result<WireResponse, Failure> {
         | Response::Corruption(_)
         | Response::Salvaged(_)
         | Response::Compared(_)
+        | Response::SnapshotPage(_)
         | Response::Rebuilding { .. } => {
             let reason = "the peer protocol cannot encode this response";
             return Err(Failure::new(ErrorKind::Internal, Applied::Unknown, reason));

@@ -30,7 +30,8 @@ use norikv_protocol::{
     Admin, Branches, Call, Configuration, Consistency, Corruption, Cut, EditResult, Executed,
     Expect, Expiry, Failure, GroupPosition, GroupStatus, Holder, Listing, MapStatus, Member,
     NodeStatus, Page, PeerState, PeerStatus, Recovery, ReplicaComparison, ReplicaStatus, Replicas,
-    Response, Role, SalvagePage, StepAnswer, Txn, Walk, Walked, WatchEvent, WatchPage, namespace,
+    Response, Role, SalvagePage, SnapshotLease, StepAnswer, Txn, Walk, Walked, WatchEvent,
+    WatchPage, namespace,
 };
 use norikv_types::{
     Applied, ErrorKind, GroupId, LogIndex, Mono, NodeId, ShardId, Term, Version, WallMs,
@@ -193,6 +194,12 @@ impl Encode for Call {
             Self::Namespace(request) => put!(out; 23_u8, **request),
             Self::Branches(group) => put!(out; 30_u8, group),
             Self::StartBranch(group) => put!(out; 31_u8, group),
+            Self::SnapshotScan(read) => {
+                put!(out; 32_u8, read.keys, read.resume, read.is_strict, read.bytes_max);
+                Self::Scan(read.scan.clone()).encode(out);
+            }
+            Self::SnapshotLease(SnapshotLease::Renew(id)) => put!(out; 33_u8, id),
+            Self::SnapshotLease(SnapshotLease::Release(id)) => put!(out; 34_u8, id),
             Self::Leaders => put!(out; 24_u8),
             Self::SetLeaders(leaders) => put!(out; 25_u8, leaders),
             Self::GetGroup(it) => put!(out; 26_u8, it.keys, it.keys_only),
@@ -252,6 +259,7 @@ impl Encode for Response {
             Self::Namespace(response) => put!(out; 25_u8, **response),
             Self::Branches(branches) => put!(out; 26_u8, **branches),
             Self::Leaders(leaders) => put!(out; 27_u8, leaders),
+            Self::SnapshotPage(read) => put!(out; 28_u8, read.page, read.resume, read.continuity as u8),
         }
     }
 }
@@ -343,6 +351,7 @@ by_fields! {
 }
 
 by_serde! {
+    norikv_protocol::Resume, norikv_protocol::SnapshotId,
     (), bool, u8, u16, u32, u64, i64, [u8; 8], String, Bytes, (GroupId, LogIndex),
     Applied, ErrorKind, GroupId, LogIndex, Mono, NodeId, ShardId, Term, Version, WallMs,
     Box<ClusterMap>, Leaders, MapChange,

@@ -157,6 +157,7 @@ pub(super) const fn name_of(consistency: Consistency) -> &'static str {
         Consistency::Lease => "get, lease",
         Consistency::StaleOk => "get, stale ok",
         Consistency::Follower => "get, follower",
+        Consistency::PerGroup => "get, per group",
     }
 }
 

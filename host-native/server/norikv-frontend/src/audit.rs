@@ -72,6 +72,8 @@ impl Change {
             | Call::Count(_)
             | Call::Get(_)
             | Call::Scan(_)
+            | Call::SnapshotScan(_)
+            | Call::SnapshotLease(_)
             | Call::ScanShards(_)
             | Call::Watch(_)
             | Call::Map
@@ -188,6 +190,7 @@ fn rejection_in(reply: &Response) -> Option<String> {
         | Response::Salvaged(_)
         | Response::Turn { .. }
         | Response::Compared(_)
+        | Response::SnapshotPage(_)
         | Response::Rebuilding { .. }
         | Response::Branches(_) => None,
     }

@@ -280,13 +280,14 @@ fn describe(call: &Call) -> (&'static str, Option<&[u8]>) {
         Call::DeleteRange(_) => "delete_range",
         Call::Count(_) => "count",
         Call::Get(_) | Call::GetGroup(_) => "get",
-        Call::Scan(_) | Call::ScanShards(_) => "scan",
+        Call::Scan(_) | Call::SnapshotScan(_) | Call::ScanShards(_) => "scan",
         Call::Watch(_) => "watch",
         Call::Namespace(_) => "namespace",
         Call::Admin(_)
         | Call::Map
         | Call::ChangeMap(_)
         | Call::Cut(_)
+        | Call::SnapshotLease(_)
         | Call::Leaders
         | Call::SetLeaders(_)
         | Call::Turn(_)
@@ -308,6 +309,7 @@ const fn version_of(response: &Response) -> Option<Version> {
         Response::Value { .. }
         | Response::Absent
         | Response::Page(_)
+        | Response::SnapshotPage(_)
         | Response::RangeCounted { .. }
         | Response::RangeDeleted { .. }
         | Response::Watched(_)

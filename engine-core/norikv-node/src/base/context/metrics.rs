@@ -325,7 +325,12 @@ impl CallKind {
             Call::Put(_) => Self::Put,
             Call::Delete(_) | Call::DeleteRange(_) => Self::Delete,
             Call::Get(_) | Call::GetGroup(_) => Self::Get,
-            Call::Scan(_) | Call::ScanShards(_) | Call::Count(_) | Call::Cut(_) => Self::Scan,
+            Call::Scan(_)
+            | Call::SnapshotScan(_)
+            | Call::SnapshotLease(_)
+            | Call::ScanShards(_)
+            | Call::Count(_)
+            | Call::Cut(_) => Self::Scan,
             Call::Increment(_) => Self::Increment,
             Call::Execute(_) => Self::Transaction,
             // Both wait by design, so they must not count as slow requests.
@@ -361,7 +366,7 @@ impl CallKind {
     }
 }
 
-const OUTCOMES: [&str; 17] = [
+const OUTCOMES: [&str; 18] = [
     "ok",
     ErrorKind::Invalid.code(),
     ErrorKind::TooLarge.code(),
@@ -379,6 +384,7 @@ const OUTCOMES: [&str; 17] = [
     ErrorKind::SeveralGroups.code(),
     ErrorKind::Compacted.code(),
     ErrorKind::IdempotencyExpired.code(),
+    ErrorKind::SnapshotLost.code(),
 ];
 
 const REJECTIONS: [&str; 5] = [

@@ -129,6 +129,7 @@ impl Offset {
             | Response::Turn { .. }
             | Response::Compared(_)
             | Response::Rebuilding { .. }
+            | Response::SnapshotPage(_)
             | Response::Namespace(_)
             | Response::Branches(_) => {}
         }

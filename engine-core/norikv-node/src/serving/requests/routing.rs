@@ -319,9 +319,10 @@ impl Requests {
         let mode = match consistency {
             Consistency::Lease if cx.config.raft.lease_reads => raft::ReadMode::Lease,
             Consistency::Follower => raft::ReadMode::Follower { lease: false },
-            Consistency::Lease | Consistency::Linearizable | Consistency::StaleOk => {
-                raft::ReadMode::Linearizable
-            }
+            Consistency::Lease
+            | Consistency::Linearizable
+            | Consistency::PerGroup
+            | Consistency::StaleOk => raft::ReadMode::Linearizable,
         };
         let read = raft::ReadId(id.0);
         self.table.set_stage(id, Stage::AwaitsReadIndex);

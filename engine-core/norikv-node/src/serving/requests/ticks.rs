@@ -55,6 +55,7 @@ impl Requests {
             | Response::Turn { .. }
             | Response::Compared(_)
             | Response::Rebuilding { .. }
+            | Response::SnapshotPage(_)
             | Response::Namespace(_)
             | Response::Branches(_) => None,
         };

@@ -59,7 +59,7 @@ impl ScatterGather {
             Consistency::StaleOk => false,
             // If all groups are led here, their leases need no message at all.
             Consistency::Lease => groups.iter().any(|group| replicas.led(*group).is_none()),
-            Consistency::Linearizable | Consistency::Follower => true,
+            Consistency::Linearizable | Consistency::PerGroup | Consistency::Follower => true,
         }
     }
 

@@ -137,7 +137,9 @@ impl Rpc for Get<'_> {
 
     fn target(&self) -> Target {
         match self.consistency {
-            Consistency::Linearizable | Consistency::Lease => Target::Leader(shard_of(self.key)),
+            Consistency::Linearizable | Consistency::PerGroup | Consistency::Lease => {
+                Target::Leader(shard_of(self.key))
+            }
             Consistency::Follower | Consistency::StaleOk => Target::Nearest,
         }
     }

@@ -2,7 +2,7 @@
 #![deny(clippy::wildcard_enum_match_arm)]
 
 use bytes::Bytes;
-use norikv_protocol::{Call, Change, Response, StepAnswer};
+use norikv_protocol::{Call, Change, Page, Response, StepAnswer};
 
 use super::Budget;
 
@@ -10,7 +10,7 @@ use super::Budget;
 pub(super) fn bytes_max(call: &Call) -> usize {
     match call {
         Call::Get(_) | Call::GetGroup(_) => VALUE_BYTES_MAX,
-        Call::Scan(_) => PAGE_BYTES_MAX,
+        Call::Scan(_) | Call::SnapshotScan(_) => PAGE_BYTES_MAX,
         Call::ScanShards(_) => 2 * VALUE_BYTES_MAX,
         Call::Namespace(request) => to_usize(request.response_bytes_max()),
         _ if call.is_write_with_reads() => VALUE_BYTES_MAX,
@@ -26,6 +26,7 @@ pub(super) fn bytes_max(call: &Call) -> usize {
         | Call::ChangeMap(_)
         | Call::Execute(_)
         | Call::Cut(_)
+        | Call::SnapshotLease(_)
         | Call::Leaders
         | Call::SetLeaders(_)
         | Call::Turn(_)
@@ -60,10 +61,8 @@ fn to_usize(bytes: u64) -> usize {
 fn measure(response: &mut Response) -> Option<(usize, &mut Bytes)> {
     match response {
         Response::Value { value, .. } => Some((value.len(), value)),
-        Response::Page(page) => {
-            let items = page.items.iter_mut();
-            sum(items.map(|item| (item.key.len() + ITEM_BYTES, &mut item.value)))
-        }
+        Response::Page(page) => measure_page(page),
+        Response::SnapshotPage(read) => measure_page(&mut read.page),
         Response::Transacted { answers, .. } => {
             sum(answers.iter_mut().filter_map(|response| match response {
                 StepAnswer::Value { value, .. } => Some((0, value)),
@@ -107,6 +106,11 @@ fn measure(response: &mut Response) -> Option<(usize, &mut Bytes)> {
         | Response::Namespace(_)
         | Response::Branches(_) => None,
     }
+}
+
+fn measure_page(page: &mut Page) -> Option<(usize, &mut Bytes)> {
+    let items = page.items.iter_mut();
+    sum(items.map(|item| (item.key.len() + ITEM_BYTES, &mut item.value)))
 }
 
 /// Adds up `values`, each with the size of what surrounds it, and returns the first.

@@ -64,12 +64,17 @@ impl Counters {
                 self.count_groups([request.name.as_str().as_bytes()].into_iter());
             }
             // A range belongs to no single group.
-            Call::Scan(_) | Call::ScanShards(_) | Call::Count(_) | Call::DeleteRange(_) => {}
+            Call::Scan(_)
+            | Call::SnapshotScan(_)
+            | Call::ScanShards(_)
+            | Call::Count(_)
+            | Call::DeleteRange(_) => {}
             Call::Watch(_)
             | Call::Admin(_)
             | Call::Map
             | Call::ChangeMap(_)
             | Call::Cut(_)
+            | Call::SnapshotLease(_)
             | Call::Leaders
             | Call::SetLeaders(_)
             | Call::Turn(_)

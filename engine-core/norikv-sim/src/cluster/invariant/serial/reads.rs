@@ -22,6 +22,8 @@ impl Invariants {
             | Call::DeleteRange(_)
             | Call::Execute(_)
             | Call::GetGroup(_)
+            | Call::SnapshotScan(_)
+            | Call::SnapshotLease(_)
             | Call::ScanShards(_)
             | Call::Watch(_)
             | Call::Turn(_)
