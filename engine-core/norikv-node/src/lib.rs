@@ -24,11 +24,12 @@ pub mod node;
 pub mod ports;
 
 // The protocols. Each uses only those to its right, which a test in `xtask` checks:
-// node → control → transactions → serving → disk → membership → replicas → base
+// node → control → transactions → reads → serving → disk → membership → replicas → base
 mod base;
 mod control;
 mod disk;
 mod membership;
+mod reads;
 mod replicas;
 mod serving;
 mod transactions;

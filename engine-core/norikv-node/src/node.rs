@@ -41,6 +41,7 @@ use crate::membership::bootstrap::Bootstrap;
 use crate::membership::lifecycle::{Completed, Lifecycle, StorageStep};
 use crate::membership::liveness::Liveness;
 use crate::membership::map::MapCopy;
+use crate::reads::Reads;
 use crate::replicas::LocalReplicas;
 use crate::serving::expiry::Sweeps;
 use crate::serving::namespaces::{self, Namespaces};
@@ -79,6 +80,7 @@ pub struct Node {
     scans: Scans,
     coordinator: Coordinator,
     cuts: Cuts,
+    reads: Reads,
     sweeps: Sweeps,
     watches: Watches,
     namespaces: Namespaces,
@@ -146,6 +148,7 @@ impl Node {
             scans: Scans::default(),
             coordinator: Coordinator::default(),
             cuts: Cuts::default(),
+            reads: Reads::default(),
             sweeps: Sweeps::default(),
             watches: Watches::default(),
             namespaces: Namespaces::default(),
@@ -287,6 +290,7 @@ impl Node {
                 reserve_bytes,
             } => {
                 space::handle_sample(cx, replicas, free_bytes, reserve_bytes);
+                (self.requests.pins).give_way(cx, free_bytes.saturating_sub(reserve_bytes));
                 for group in self.absences.groups() {
                     self.release_log(group);
                 }
@@ -357,6 +361,7 @@ impl Node {
             self.term_rounds.poll_timeout(),
             self.coordinator.poll_timeout(),
             self.cuts.poll_timeout(),
+            self.reads.poll_timeout(),
             self.sweeps.poll_timeout(),
             self.watches.poll_timeout(),
             self.namespaces.poll_timeout(),
@@ -388,6 +393,8 @@ impl Node {
         if self.liveness.time_out_membership(self.cx.now) {
             self.drain_membership();
         }
+        // Reads come first, so that a deadline does not start another try.
+        self.in_reads(Reads::handle_timeout);
         self.expire_requests();
         self.expire_watches();
         self.cuts.handle_timeout(&self.cx, &mut self.requests);
@@ -415,7 +422,10 @@ impl Node {
                     self.report_blocked(id);
                 } else if let Some(group) = self.replicas.pop_dirty() {
                     self.drain_raft(group);
-                } else if !self.advance_term_round() && !self.advance_watches() {
+                } else if !self.advance_term_round()
+                    && !self.advance_watches()
+                    && !self.in_reads(Reads::advance)
+                {
                     break;
                 }
             }

@@ -5,6 +5,7 @@
 //! transport is outputs and inputs and needs no trait. [`Membership`] and [`Router`] do no I/O and
 //! live inside the core.
 
+pub(crate) mod inspection;
 mod membership;
 pub(crate) mod namespace;
 mod prefix_set;
@@ -14,6 +15,7 @@ mod router;
 mod storage;
 pub(crate) mod verification;
 
+pub use inspection::{Inspection, PinnedQuery};
 pub use membership::{Membership, MembershipOutput};
 pub use namespace::NamespaceQuery;
 pub use nori_raft_wal::{

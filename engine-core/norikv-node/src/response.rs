@@ -13,7 +13,9 @@ use norikv_types::{Applied, ErrorKind, LogIndex, WallMs};
 use serde::{Deserialize, Serialize};
 
 use crate::command::{AttemptId, CommitRecord, Outcome, Reading};
+use crate::ports::inspection::Inspected;
 use crate::ports::namespace::{Continuation, Findings};
+use crate::wire::{Report, Taken};
 
 /// What a request returns unless it fails.
 #[derive(Debug, Clone, PartialEq)]
@@ -22,7 +24,7 @@ pub(crate) enum WorkResult {
     Client(Response),
     /// A participant has locked and read its keys.
     Prepared(Box<Reading>),
-    /// A prepare has locked nothing, because it would have had to wait.
+    /// A prepare has locked nothing, because it would have had to wait. Or a consistent read has met a write.
     Conflict,
     /// The attempt has committed.
     Committed {
@@ -40,6 +42,12 @@ pub(crate) enum WorkResult {
     Position(Position),
     /// What a leader has looked up in its namespaces.
     Findings(Box<Findings>),
+    /// What the storage has found for a step of a consistent read. Never leaves the node.
+    Inspected(Box<Inspected>),
+    /// A node's part of a round.
+    Report(Box<Report>),
+    /// A paused attempt has succeeded.
+    Taken(Taken),
     /// The local replicas are current enough for a scan. Never leaves the node.
     Confirmed,
     /// The local replicas cannot serve work that must not be forwarded. Never leaves the node.
@@ -68,6 +76,8 @@ enum Encoded {
     Conflict,
     Position(Position),
     Findings(Box<Findings>),
+    Report(Box<Report>),
+    Taken(Taken),
 }
 
 impl WorkResult {
@@ -84,6 +94,8 @@ impl WorkResult {
             Ok(Encoded::Conflict) => Ok(Self::Conflict),
             Ok(Encoded::Position(position)) => Ok(Self::Position(position)),
             Ok(Encoded::Findings(findings)) => Ok(Self::Findings(findings)),
+            Ok(Encoded::Report(report)) => Ok(Self::Report(report)),
+            Ok(Encoded::Taken(taken)) => Ok(Self::Taken(taken)),
             Err(error) => {
                 let message = format!("a response of {} bytes is invalid: {error}", bytes.len());
                 Err(Failure::new(ErrorKind::Internal, Applied::Unknown, message))
@@ -156,8 +168,12 @@ impl WorkResult {
             }),
             Self::Position(position) => Encoded::Position(position),
             Self::Findings(findings) => Encoded::Findings(findings),
+            Self::Report(report) => Encoded::Report(report),
+            Self::Taken(taken) => Encoded::Taken(taken),
             Self::Confirmed => return Err(unexpected_response("a request that is not a scan")),
-            Self::Unfinished(_) => return Err(unexpected_response("a whole read")),
+            Self::Unfinished(_) | Self::Inspected(_) => {
+                return Err(unexpected_response("a whole read"));
+            }
             Self::NotServedHere => {
                 let message = "the local replica cannot serve the request";
                 return Err(Failure::rejected(ErrorKind::NotLeader, message));

@@ -54,9 +54,9 @@ pub(crate) use records::{
     Discards, GroupRecord, decode_configuration, decode_discards, decode_group, encode_discards,
     encode_group, expiry_of, split_value,
 };
-pub(crate) use scan::{ScanQuery, scan, scan_shards};
+pub(crate) use scan::{ScanQuery, range_of_page, remaining_range, scan, scan_keys, scan_shards};
 pub(crate) use sessions::{SESSION_AGE_MS, Sessions};
-pub(crate) use timers::due_timers;
+pub(crate) use timers::{due_timers, has_timer_between};
 pub(crate) use view::{Cursor, GroupState, StateView};
 pub(crate) use walk::count;
 

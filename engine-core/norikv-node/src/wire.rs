@@ -9,6 +9,7 @@
 mod changes;
 mod introduction;
 mod namespace;
+mod reads;
 mod repair;
 mod result;
 mod snapshot;
@@ -31,6 +32,9 @@ pub(crate) use self::changes::{
 };
 pub(crate) use self::introduction::{Introduction, Unusable};
 pub(crate) use self::namespace::{NamespaceRead, ReadRole};
+pub(crate) use self::reads::{
+    Ending, LeaseChange, Pause, PauseRequest, PinnedPage, Report, Seal, Step, Taken, Target, Visit,
+};
 pub(crate) use self::repair::{Activity, CallId, RepairMessage, ReplicaReport};
 use self::result::WireResult;
 pub(crate) use self::snapshot::{
@@ -324,8 +328,14 @@ pub(crate) enum Work {
     },
     /// Read in a namespace.
     Namespace(Box<NamespaceRead>),
-    /// Read the group's branches. From cluster version 7 on.
+    /// Read the group's branches. Like the next three, from cluster version 7 on.
     Branches,
+    /// Like `List`, but the result is a conflict if the page's view has a lock in the range.
+    ListUnlocked(Box<GroupsScan>),
+    /// Take a step of a consistent read at one node. The request's group has no meaning.
+    Visit(Box<Visit>),
+    /// Take a snapshot or a cut while writes are paused. The request's group is the first.
+    PausedAttempt(Box<PauseRequest>),
     /// Read the timers that are due. Like the variants below, it never leaves its node. They stay
     /// the last ones.
     #[serde(skip_deserializing)]
@@ -423,6 +433,9 @@ impl Work {
             | Self::GetGroup { .. }
             | Self::Namespace(_)
             | Self::Branches
+            | Self::ListUnlocked(_)
+            | Self::Visit(_)
+            | Self::PausedAttempt(_)
             | Self::Timers { .. }
             | Self::Confirm(_)
             | Self::ConfirmGroups(_)
@@ -469,6 +482,9 @@ impl Work {
             | Self::Turn(_)
             | Self::GetGroup { .. }
             | Self::Branches
+            | Self::ListUnlocked(_)
+            | Self::Visit(_)
+            | Self::PausedAttempt(_)
             | Self::Timers { .. }
             | Self::Confirm(_)
             | Self::ConfirmGroups(_)
@@ -518,6 +534,9 @@ impl Work {
             | Self::GetGroup { .. }
             | Self::Namespace(_)
             | Self::Branches
+            | Self::ListUnlocked(_)
+            | Self::Visit(_)
+            | Self::PausedAttempt(_)
             | Self::Timers { .. }
             | Self::Confirm(_)
             | Self::ConfirmGroups(_)
@@ -585,6 +604,10 @@ impl Work {
                 }
                 Some(work)
             }
+            Self::ListUnlocked(scan) => {
+                scan.consistency = Consistency::Follower;
+                Some(work)
+            }
             // A poll's lookup finds its own way, and the leader must not act on another replica's state.
             Self::Namespace(read)
                 if read.role != ReadRole::Poll && read.lookup.client_read().is_some() =>
@@ -609,6 +632,8 @@ impl Work {
             | Self::Turn(_)
             | Self::Namespace(_)
             | Self::Branches
+            | Self::Visit(_)
+            | Self::PausedAttempt(_)
             | Self::Timers { .. }
             | Self::Confirm(_)
             | Self::ConfirmGroups(_)
@@ -627,6 +652,8 @@ impl Work {
             | Self::Resolve(_)
             | Self::Cut(_)
             | Self::Turn(_)
+            | Self::Visit(_)
+            | Self::PausedAttempt(_)
             | Self::Reserve => None,
             Self::Position { .. } | Self::Branches => Some(Consistency::Linearizable),
             Self::Get { consistency, .. }
@@ -636,7 +663,7 @@ impl Work {
             | Self::Count { consistency, .. }
             | Self::ScanShards { consistency, .. }
             | Self::Confirm(consistency) => Some(*consistency),
-            Self::ScanGroups(scan) => Some(scan.consistency),
+            Self::ScanGroups(scan) | Self::ListUnlocked(scan) => Some(scan.consistency),
             Self::Namespace(read) => Some(read.consistency),
             // Routing needs no read index for these. Any replica can serve a watch, a term round gets
             // its own read indexes, and `ReadGroups` is confirmed already.

@@ -509,6 +509,20 @@ mutants! {
     CutReadsOnce: "norikv-node", Cluster, "takes a consistent cut from a single round of log positions";
     /// Both rounds may fall between a commit and another group's part.
     CutIgnoresLocks: "norikv-node", Cluster, "takes a consistent cut while keys are locked";
+    /// A follower may be behind, and a write may fall between the reads of two groups.
+    ReadSkipsValidation: "norikv-node", Cluster, "returns a page without validating it";
+    /// The transaction may have committed in another group already.
+    ValidationIgnoresLocks: "norikv-node", Cluster, "validates a read while one of its keys is locked";
+    /// A write may then fall between the reads of two groups.
+    ValidationPrecedesRead: "norikv-node", Cluster, "confirms the leaders before it reads a page, instead of after";
+    /// An apply releases its locks before it adds its events.
+    ValidationMissesNewestEvents: "norikv-node", Cluster, "validates a read by a history that is behind its view";
+    /// The validation covers only the entries after that position.
+    PinBelowPosition: "norikv-node", Cluster, "pins a follower that is behind the leader's position";
+    /// It may have writes that came after the validation.
+    LatePinCounts: "norikv-node", Cluster, "reads a pin that was taken after its validation began";
+    /// The pages of one scan then show different states.
+    LostPinReadsLiveData: "norikv-node", Cluster, "reads the live store when a pin is gone";
     /// A node that is cut off, or only behind, then lists old values.
     ScanWithoutRound: "norikv-node", Cluster, "scans the local replicas without confirming their leaders";
     /// The log is then replayed over the state that it has already changed.

@@ -37,9 +37,9 @@ const MODULES: [(&str, &[&str]); 2] = [
     ),
 ];
 
-/// The directories of `norikv-node`, and the modules in each, from the bottom up. `replicas` is one
-/// module.
-const NODE: [(&str, &[&str]); 7] = [
+/// The directories of `norikv-node`, and the modules in each, from the bottom up. `replicas` and `reads` are
+/// one module each.
+const NODE: [(&str, &[&str]); 8] = [
     (
         "base",
         &[
@@ -71,6 +71,8 @@ const NODE: [(&str, &[&str]); 7] = [
             "locks",
             "lock_queue",
             "admission",
+            "pins",
+            "terms",
             "requests",
             "term_rounds",
             "scans",
@@ -79,6 +81,7 @@ const NODE: [(&str, &[&str]); 7] = [
             "namespaces",
         ],
     ),
+    ("reads", &[]),
     ("transactions", &["coordinator", "cuts"]),
     (
         "control",

@@ -60,6 +60,18 @@ impl Snapshot {
             .find(key, self.seqno, self.own, || self.now)
     }
 
+    /// Returns the size of the tables that the snapshot keeps on disk although the store no longer needs
+    /// them, with the values that they point to. Other snapshots may keep the same tables.
+    #[must_use]
+    pub fn retained_bytes(&self) -> u64 {
+        let view = self.pin.view();
+        let tables = view.levels.all_tables().map(|(_, table)| table);
+        tables
+            .filter(|table| table.is_retired())
+            .map(|table| table.bytes())
+            .sum()
+    }
+
     /// Returns the sequence number of the last write that is visible in the snapshot.
     #[must_use]
     pub const fn seqno(&self) -> SeqNo {

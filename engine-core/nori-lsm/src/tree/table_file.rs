@@ -133,6 +133,10 @@ impl TableFile {
         self.obsolete.store(true, Ordering::Release);
     }
 
+    pub(crate) fn is_retired(&self) -> bool {
+        self.obsolete.load(Ordering::Acquire)
+    }
+
     pub(crate) fn as_live(&self, level: u8, run: u64, written_at: Option<WallMs>) -> LiveTable {
         let refs = self.refs.iter();
         let mut refs: Vec<_> = refs

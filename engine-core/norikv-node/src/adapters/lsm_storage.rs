@@ -20,6 +20,7 @@ mod histories;
 mod history;
 mod history_copies;
 mod indexer;
+mod inspection;
 mod locked;
 mod lsm_view;
 #[cfg(feature = "mutants")]

@@ -18,8 +18,12 @@ pub(crate) struct ScanId(pub(crate) u64);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct TaskId(pub(crate) u64);
 
-/// The id of one round of a cut.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// The id of a consistent read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct ReadId(pub(crate) u64);
+
+/// The id of one round of a cut, or of a consistent read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct RoundId(pub(crate) u64);
 
 /// The id of a read or a change of the map.

@@ -2,11 +2,14 @@
 //!
 //! Each hook changes nothing unless its [`Mutant`] is planted.
 
-use norikv_types::{LogIndex, Mutant, Term, WallMs, breaks};
+use alloc::vec::Vec;
+
+use norikv_types::{GroupId, LogIndex, Mutant, Term, WallMs, breaks};
 
 use crate::command::Decided;
+use crate::ports::Query;
 use crate::response::Position;
-use crate::wire::{Committed, Work};
+use crate::wire::{Committed, Step, Visit, Work};
 
 /// Moves a watch's cursor past events that the watch has not read.
 pub(crate) fn watch_skips_unread() -> bool {
@@ -169,7 +172,7 @@ pub(crate) fn drops_congested_response() -> bool {
 pub(crate) fn reads_through_lock(work: &Work) -> bool {
     breaks(match work {
         Work::Get { .. } => Mutant::GetIgnoresLock,
-        Work::Position { .. } => Mutant::CutIgnoresLocks,
+        Work::Position { .. } | Work::Visit(_) => Mutant::CutIgnoresLocks,
         _ => Mutant::ScanIgnoresLocks,
     })
 }
@@ -208,6 +211,55 @@ pub(crate) fn misread_rounds(mut first: Position, second: Position) -> (Position
             first
         } else {
             second
+        },
+    )
+}
+
+/// Returns a short read without validating it.
+pub(crate) fn skips_validation() -> bool {
+    breaks(Mutant::ReadSkipsValidation) || validates_before_reading()
+}
+
+/// Confirms the leaders before a short read, instead of after it.
+pub(crate) fn validates_before_reading() -> bool {
+    breaks(Mutant::ValidationPrecedesRead)
+}
+
+/// Takes a snapshot or a cut although its keys have changed.
+pub(crate) fn skips_validation_of_attempt() -> bool {
+    breaks(Mutant::CutReadsOnce)
+}
+
+/// Pins a follower that has not reached the leader's position.
+pub(crate) fn pins_below_position() -> bool {
+    breaks(Mutant::PinBelowPosition)
+}
+
+/// Reads a pin that was not reported before its validation began.
+pub(crate) fn late_pin_counts() -> bool {
+    breaks(Mutant::LatePinCounts)
+}
+
+/// Reads the local replicas instead of a pin that is gone.
+pub(crate) fn live_page(visit: &Visit, has_replica: impl Fn(GroupId) -> bool) -> Option<Query> {
+    let Step::Page(page) = &visit.step else {
+        return None;
+    };
+    let groups = Vec::from_iter(
+        visit
+            .groups
+            .iter()
+            .copied()
+            .filter(|group| has_replica(*group)),
+    );
+    (breaks(Mutant::LostPinReadsLiveData) && page.keys.is_empty() && !groups.is_empty()).then(
+        || Query::ScanGroups {
+            groups,
+            prefix: page.prefix.clone(),
+            listing: page.listing.clone().into(),
+            after: page.after.clone(),
+            limit: page.limit,
+            bytes_max: 1 << 20,
         },
     )
 }

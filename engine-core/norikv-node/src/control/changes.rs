@@ -113,6 +113,9 @@ impl Changes {
                 | Work::GetGroup { .. }
                 | Work::Namespace(_)
                 | Work::Branches
+                | Work::ListUnlocked(_)
+                | Work::Visit(_)
+                | Work::PausedAttempt(_)
                 | Work::Timers { .. }
                 | Work::Confirm(_)
                 | Work::ConfirmGroups(_)
@@ -166,6 +169,9 @@ impl Changes {
             | Work::GetGroup { .. }
             | Work::Namespace(_)
             | Work::Branches
+            | Work::ListUnlocked(_)
+            | Work::Visit(_)
+            | Work::PausedAttempt(_)
             | Work::Timers { .. }
             | Work::Confirm(_)
             | Work::ConfirmGroups(_)
@@ -247,6 +253,9 @@ pub(crate) fn check(
         | Work::GetGroup { .. }
         | Work::Namespace(_)
         | Work::Branches
+        | Work::ListUnlocked(_)
+        | Work::Visit(_)
+        | Work::PausedAttempt(_)
         | Work::Timers { .. }
         | Work::Confirm(_)
         | Work::ConfirmGroups(_)

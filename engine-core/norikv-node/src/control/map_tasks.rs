@@ -162,6 +162,9 @@ impl MapGoal {
             | Work::GetGroup { .. }
             | Work::Namespace(_)
             | Work::Branches
+            | Work::ListUnlocked(_)
+            | Work::Visit(_)
+            | Work::PausedAttempt(_)
             | Work::Timers { .. }
             | Work::Confirm(_)
             | Work::ConfirmGroups(_)

@@ -32,7 +32,8 @@ pub enum ReadKind {
 impl ReadKind {
     pub(crate) fn of(query: &Query) -> Self {
         match query {
-            Query::Get { .. } | Query::GetGroup { .. } => Self::Lookup,
+            // Writes may be paused until an inspection has ended.
+            Query::Get { .. } | Query::GetGroup { .. } | Query::Inspect(_) => Self::Lookup,
             Query::Namespace { query, .. } if query.continuation.is_some() => Self::LaterStep,
             Query::Namespace { query, .. }
                 if query.lookup.is_point() || matches!(query.lookup, Lookup::Survey { .. }) =>
@@ -42,6 +43,7 @@ impl ReadKind {
             Query::ScanShards { .. }
             | Query::ScanGroups { .. }
             | Query::List { .. }
+            | Query::Pinned(_)
             | Query::Count { .. }
             | Query::Timers { .. }
             | Query::Growth { .. }

@@ -12,13 +12,14 @@ use crate::base::ids::PendingId;
 use crate::control::map_tasks;
 use crate::io::Output;
 use crate::ports::QueryResult;
+use crate::reads::{Env, Reads};
 use crate::response::{WorkResult, for_peers};
 use crate::serving::admission::load;
 use crate::serving::admission::memory::WRITE_RESERVATION;
 use crate::serving::calls::{self, Route};
 use crate::serving::limits;
 use crate::serving::requests::{Action, Client, PendingRequest, Requests, read_failure};
-use crate::serving::scans::{Routes, ScanEffect, Scans};
+use crate::serving::scans::{Routes, ScanEffect, ScanOptions, Scans};
 use crate::serving::watches::Watch;
 use crate::{PortError, ReadToken, RequestId};
 
@@ -73,8 +74,12 @@ impl Node {
                 (self.watches).handle_call(cx, replicas, (request, deadline), watch);
             }
             Route::Scan(scan) => self.scatter(|scans, cx, routes, requests| {
-                scans.start(cx, routes, requests, (request, source), scan, deadline)
+                let (caller, scan) = ((request, source), (scan, ScanOptions::default()));
+                ScanEffect::Start(scans.start(cx, routes, requests, caller, scan, deadline))
             }),
+            Route::Read(call) => {
+                self.in_reads(|reads, env| reads.start(env, (request, source, deadline), call));
+            }
             Route::Namespace(call) => self.in_namespaces(|namespaces, env| {
                 namespaces.handle_call(env, (request, kind, source, deadline), *call)
             })?,
@@ -83,7 +88,7 @@ impl Node {
     }
 
     pub(super) fn call_count(&self) -> usize {
-        self.requests.table().len() + self.watches.len()
+        self.requests.table().len() + self.watches.len() + self.reads.len()
     }
 
     pub(super) fn start(&mut self, request: impl Into<Option<PendingRequest>>) {
@@ -128,6 +133,7 @@ impl Node {
                     .unwrap_or(Action::Wait),
                 Action::JoinRound => self.term_rounds.join(id),
                 Action::Cut => self.cuts.begin(cx, requests, id),
+                Action::Pause => self.in_reads(|reads, env| reads.queue_pause(env, id)),
                 Action::Coordinate => {
                     self.coordinate(|coordinator, env| coordinator.begin_attempt(env, id))
                 }
@@ -162,20 +168,27 @@ impl Node {
         self.requests.note_blocked(parent);
     }
 
-    /// Takes a `step` of a scan, and carries out its effect.
-    fn scatter(
-        &mut self,
-        step: impl FnOnce(&mut Scans, &mut Context, Routes<'_>, &mut Requests) -> ScanEffect,
-    ) {
+    pub(super) fn in_reads<T>(&mut self, step: impl FnOnce(&mut Reads, &mut Env<'_>) -> T) -> T {
         let routes = Routes {
             replicas: &self.replicas,
             term_rounds: &self.term_rounds,
             bootstrap: &self.bootstrap,
             map: &self.map,
+            liveness: &self.liveness,
         };
-        match step(&mut self.scans, &mut self.cx, routes, &mut self.requests) {
+        let (cx, requests, scans) = (&mut self.cx, &mut self.requests, &mut self.scans);
+        step(&mut self.reads, &mut Env::new(cx, routes, requests, scans))
+    }
+
+    /// Takes a `step` of a scan, and carries out its effect.
+    fn scatter(
+        &mut self,
+        step: impl FnOnce(&mut Scans, &mut Context, Routes<'_>, &mut Requests) -> ScanEffect,
+    ) {
+        match self.in_reads(|_, env| step(env.scans, env.cx, env.routes, env.requests)) {
             ScanEffect::Start(requests) => self.start_all(requests),
             ScanEffect::Finish(id, result) => self.finish(id, result),
+            ScanEffect::Page(page) => self.in_reads(|reads, env| reads.handle_page(env, page)),
             ScanEffect::Nothing => {}
         }
     }
@@ -245,6 +258,9 @@ impl Node {
             }
             Client::Forget if result.is_err() => requests.locks.mark_stale(group),
             Client::Cut(round) => (self.cuts).handle_response(cx, requests, round, group, result),
+            Client::Round(_) | Client::Read(_) => {
+                self.in_reads(|reads, env| reads.handle_response(env, &pending, result));
+            }
             Client::Tick => {
                 let waiting = requests.finish_tick(group);
                 self.advance_all(waiting, &Action::after_tick(result));
@@ -284,13 +300,14 @@ impl Node {
     }
 
     pub(super) fn fail_all(&mut self) {
+        let failure = limits::final_failure(&self.cx, self.halted.as_ref(), Applied::No);
+        self.in_reads(|reads, env| reads.fail_all(env, &failure));
         for id in self.requests.table().ids() {
             if let Some(pending) = self.requests.table().get(id) {
                 let (halted, applied) = (self.halted.as_ref(), pending.applied_so_far());
                 self.finish(id, Err(limits::final_failure(&self.cx, halted, applied)));
             }
         }
-        let failure = limits::final_failure(&self.cx, self.halted.as_ref(), Applied::No);
         self.watches.fail_all(&mut self.cx, &failure);
         self.repairs.fail_commands(&mut self.cx, &failure);
         self.verification.fail_commands(&mut self.cx, &failure);

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use norikv_protocol::{Holder, Listing, Response, Walk};
 use norikv_types::{GroupId, LogIndex, ShardId, WallMs};
 
-use super::{NamespaceQuery, PrefixSet};
+use super::{Inspection, NamespaceQuery, PinnedQuery, PrefixSet};
 use crate::response::WorkResult;
 
 /// A lookup in the applied state, for a request.
@@ -135,6 +135,10 @@ pub enum Query {
         /// What to look up.
         query: Box<NamespaceQuery>,
     },
+    /// A step of a consistent read.
+    Inspect(Box<Inspection>),
+    /// Like `ScanGroups`, in the view that an `Inspect` has kept.
+    Pinned(Box<PinnedQuery>),
 }
 
 /// The result of a [`Query`].

@@ -3,8 +3,9 @@
 use alloc::boxed::Box;
 
 use norikv_protocol::{
-    Admin, BranchId, Call, Consistency, Count, Delete, DeleteRange, Execute, Expiry, Get, GetGroup,
-    Idempotency, Increment, Put, Scan, ScanShards, Watch, cluster_version, namespace,
+    Admin, BranchId, Call, Consistency, Count, Cut, Delete, DeleteRange, Execute, Expiry, Get,
+    GetGroup, Idempotency, Increment, Put, Scan, ScanShards, SnapshotLease, SnapshotScan, Watch,
+    cluster_version, namespace,
 };
 use norikv_types::GroupId;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -24,7 +25,16 @@ pub(crate) enum Route {
     MapTask(Call),
     Watch(Watch),
     Scan(Scan),
+    Read(ReadCall),
     Namespace(Box<namespace::Request>),
+}
+
+/// A call for the [consistent reads](crate::reads).
+pub(crate) enum ReadCall {
+    Scan(Box<SnapshotScan>),
+    Lease(SnapshotLease),
+    /// A cut at one moment, which has whole transactions too.
+    Cut,
 }
 
 /// `version` is the cluster version at which the node serves.
@@ -41,6 +51,11 @@ pub(crate) fn classify(cx: &Context, version: u16, call: Call) -> Route {
         Call::GetGroup(call) => get_group(cx, call),
         Call::ScanShards(call) => scan_shards(cx, call),
         Call::Count(call) => count(cx, call),
+        Call::Cut(Cut::Moment | Cut::WholeTransactions)
+            if version >= cluster_version::SNAPSHOT_READS =>
+        {
+            return Route::Read(ReadCall::Cut);
+        }
         Call::Cut(cut) => (GroupId(0), Work::Cut(cut)),
         Call::Turn(turn) => (cx.group_of(&turn.key), Work::Turn(turn)),
         Call::Branches(group) => (group, Work::Branches),
@@ -51,8 +66,8 @@ pub(crate) fn classify(cx: &Context, version: u16, call: Call) -> Route {
         Call::ChangeMap(_) | Call::Leaders | Call::SetLeaders(_) => return Route::MapTask(call),
         Call::Watch(watch) => return Route::Watch(watch),
         Call::Scan(scan) => return Route::Scan(scan),
-        Call::SnapshotScan(read) => return Route::Scan(read.scan),
-        Call::SnapshotLease(_) => return Route::Map,
+        Call::SnapshotScan(read) => return Route::Read(ReadCall::Scan(read)),
+        Call::SnapshotLease(lease) => return Route::Read(ReadCall::Lease(lease)),
         Call::Namespace(request) => return Route::Namespace(request),
     };
     debug_assert!(
@@ -66,8 +81,23 @@ pub(crate) fn classify(cx: &Context, version: u16, call: Call) -> Route {
     Route::Group(group, work)
 }
 
+/// The level at which each group is read. An older peer could not decode `PerGroup`.
+pub(crate) fn of_group(consistency: Consistency) -> Consistency {
+    if consistency == Consistency::PerGroup {
+        Consistency::Linearizable
+    } else {
+        consistency
+    }
+}
+
 fn get(cx: &Context, Get { key, consistency }: Get) -> (GroupId, Work) {
-    (cx.group_of(&key), Work::Get { key, consistency })
+    (
+        cx.group_of(&key),
+        Work::Get {
+            key,
+            consistency: of_group(consistency),
+        },
+    )
 }
 
 fn get_group(cx: &Context, get: GetGroup) -> (GroupId, Work) {
@@ -86,14 +116,20 @@ fn scan_shards(cx: &Context, scan: ScanShards) -> (GroupId, Work) {
         prefix: scan.prefix,
         after: scan.after,
         limit: scan.limit,
-        consistency: scan.consistency,
+        consistency: of_group(scan.consistency),
     };
     (cx.router.group_of(scan.shard), work)
 }
 
 fn count(cx: &Context, Count { walk, consistency }: Count) -> (GroupId, Work) {
     let (group, walk) = (cx.router.group_of(walk.start.shard), Box::new(walk));
-    (group, Work::Count { walk, consistency })
+    (
+        group,
+        Work::Count {
+            walk,
+            consistency: of_group(consistency),
+        },
+    )
 }
 
 fn list_namespaces(cluster_version: u16) -> Work {

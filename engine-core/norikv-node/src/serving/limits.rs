@@ -167,6 +167,20 @@ pub(crate) fn group_of_prefix(cx: &Context, prefix: &[u8]) -> Option<GroupId> {
     shard_of_prefix(prefix).map(|shard| cx.router.group_of(shard))
 }
 
+/// The groups that may have keys with `prefix`, ascending.
+pub(crate) fn groups_of_prefix(cx: &Context, prefix: &[u8]) -> Vec<GroupId> {
+    match group_of_prefix(cx, prefix) {
+        Some(group) => alloc::vec![group],
+        None => cx.data_groups().collect(),
+    }
+}
+
+/// The groups of `keys`, ascending.
+pub(crate) fn groups_of_keys(cx: &Context, keys: &[Bytes]) -> Vec<GroupId> {
+    let groups = BTreeSet::from_iter(keys.iter().map(|key| cx.group_of(key)));
+    groups.into_iter().collect()
+}
+
 fn check_scan(cx: &Context, scan: &Scan) -> Result<(), Failure> {
     check_limit(scan.limit)?;
     if let Some(delimiter) = &scan.listing.delimiter {
@@ -248,14 +262,16 @@ pub(crate) fn check_request(cx: &Context, version: u16, request: &Request) -> Re
     if let Some(command) = request.work.command() {
         check_format(version, command)?;
     }
+    let exist = |groups: &[GroupId]| {
+        groups.is_sorted_by(|one, next| one < next)
+            && groups
+                .last()
+                .is_some_and(|last| last.0 < cx.router.groups())
+    };
     let has_groups = match &request.work {
-        Work::ScanGroups(scan) => {
-            scan.groups.is_sorted_by(|one, next| one < next)
-                && scan
-                    .groups
-                    .last()
-                    .is_some_and(|last| last.0 < cx.router.groups())
-        }
+        Work::ScanGroups(scan) => exist(&scan.groups),
+        Work::Visit(visit) => visit.groups.is_empty() || exist(&visit.groups),
+        Work::PausedAttempt(pause) => exist(&pause.target.groups),
         // A catch-up skips the groups that have no replica here. Other work names only the request's group.
         Work::Write { .. }
         | Work::Get { .. }
@@ -276,6 +292,7 @@ pub(crate) fn check_request(cx: &Context, version: u16, request: &Request) -> Re
         | Work::Turn(_)
         | Work::Namespace(_)
         | Work::Branches
+        | Work::ListUnlocked(_)
         | Work::Timers { .. }
         | Work::Confirm(_)
         | Work::ConfirmGroups(_)

@@ -39,7 +39,9 @@
 //! | `corruption` | reads and writes that meet corrupt records |
 //! | `gated` | data requests that wait for the version gate |
 //! | `locked` | reads that wait for a transaction's lock |
-//! | `pause` | writes that wait for a cut |
+//! | `visits` | this node's steps of consistent reads |
+//! | `range_pause` | writes that wait for such a read |
+//! | `pause` | writes that wait for a cut, below cluster version 7 |
 //! | `turns` | the advisory queues in which clients wait for a key |
 //! | `outcome` | turns the outcome of an applied entry into a response |
 
@@ -51,6 +53,7 @@ mod locked;
 mod outcome;
 mod pause;
 mod pending;
+mod range_pause;
 mod reads;
 mod relays;
 mod revisions;
@@ -58,6 +61,7 @@ mod routing;
 mod table;
 mod ticks;
 mod turns;
+mod visits;
 
 use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
@@ -74,6 +78,7 @@ use self::forwarding::SeenRequests;
 pub(crate) use self::outcome::response_of;
 use self::pause::WritePauses;
 pub(crate) use self::pending::{Client, PendingRequest, Stage};
+use self::range_pause::RangePauses;
 pub(crate) use self::reads::read_failure;
 use self::relays::Relay;
 use self::revisions::ReportedRevisions;
@@ -82,6 +87,7 @@ use self::turns::TurnQueues;
 use super::admission::Admission;
 use super::lock_queue::LockQueue;
 use super::locks::KnownLocks;
+use super::pins::Pins;
 use crate::base::context::Context;
 use crate::base::ids::PendingId;
 #[cfg(feature = "mutants")]
@@ -109,6 +115,8 @@ pub(crate) struct Requests {
     lock_queue: LockQueue,
     turns: TurnQueues,
     pub(crate) write_pauses: WritePauses,
+    range_pauses: RangePauses,
+    pub(crate) pins: Pins,
     deferred: VecDeque<Deferred>,
     /// Each joins `deferred` at its time.
     delayed: BTreeMap<(Mono, PendingId), Deferred>,
@@ -215,6 +223,8 @@ impl Requests {
             self.table.poll_timeout(),
             self.admission.next_timeout().map(|(at, _)| at),
             self.write_pauses.poll_timeout(),
+            self.range_pauses.poll_timeout(),
+            self.pins.poll_timeout(),
             self.turns.poll_timeout(),
             self.delayed.first_key_value().map(|((at, _), _)| *at),
         ];
@@ -261,6 +271,12 @@ impl Requests {
 
     pub(crate) fn retry_if_safe(&mut self, id: PendingId, reason: &str) -> Action {
         let pending = &mut self.table[id];
+        if matches!(
+            (&pending.work, pending.stage),
+            (Work::Visit(_), Stage::Forwarded { .. })
+        ) {
+            return Action::UNREACHED;
+        }
         // This is never reset: the lost attempt may be applied whatever happens to later ones.
         pending.may_be_applied |= pending.work.is_write();
         let is_safe = pending.is_repeatable();
@@ -348,6 +364,9 @@ impl Requests {
             )) => Action::Dispatch,
             Some((Stage::Changing, _)) => Action::Change,
             Some((Stage::Polling, _)) => Action::Poll,
+            Some((Stage::AwaitsApply(_), _)) if matches!(self.table[id].work, Work::Visit(_)) => {
+                Action::Read
+            }
             // Timers are not cancelled, so the request may have moved on or ended.
             _ => Action::Wait,
         };
@@ -536,6 +555,7 @@ impl Requests {
             self.deferred.push_back(first.remove());
         }
         self.end_overdue_waits(cx.now);
+        self.pins.handle_timeout(cx);
         self.deferred.shrink_to(0);
         self.newly_blocked.shrink_to(0);
         self.table.trim();

@@ -2,7 +2,8 @@
 //!
 //! **A linearizable scan reads each key linearizably; a page is no snapshot.** Its groups are read at
 //! different times. Even within one group, it may lack a concurrent transaction across groups and yet
-//! show a later write (`requests/locked.rs`). A snapshot takes a cut (`transactions/cuts.rs`).
+//! show a later write (`requests/locked.rs`). A [consistent read](crate::reads) validates the page, or
+//! reads it from pins (`pinned`).
 //!
 //! The groups that one node serves are read together, so that it reads only the values that its page
 //! needs. `scatter` chooses one of these routes for each group:
@@ -30,8 +31,10 @@
 mod gather;
 mod memory;
 mod merge;
+mod pinned;
 mod scatter;
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec;
 use alloc::vec::Vec;
@@ -40,14 +43,16 @@ use norikv_protocol::{Consistency, Failure, Page, Response, Scan, Source};
 use norikv_types::{GroupId, LogIndex, Mono, Threshold};
 
 use self::gather::{LocalRead, Progress};
-use self::merge::lower;
+pub(crate) use self::merge::lower;
+pub(crate) use self::pinned::PinSearch;
 pub(crate) use self::scatter::Routes;
-use super::limits::{PARTS_PER_PAGE, group_of_prefix, share_bytes};
+use super::calls::of_group;
+use super::limits::{PARTS_PER_PAGE, groups_of_keys, groups_of_prefix, share_bytes};
 use super::requests::{Finished, PendingRequest, Requests};
 use crate::RequestId;
 use crate::base::context::Context;
 use crate::base::context::metrics::CallKind;
-use crate::base::ids::{PendingId, ScanId};
+use crate::base::ids::{PendingId, ReadId, ScanId};
 use crate::io::Output;
 use crate::replicas::LocalReplicas;
 use crate::reservation::{Pool, Reservation};
@@ -71,6 +76,38 @@ pub(crate) enum ScanEffect {
     Start(Vec<PendingRequest>),
     /// A peer's scan has ended: finish its request.
     Finish(PendingId, Result<WorkResult, Failure>),
+    Page(ReadPage),
+}
+
+/// The result of a consistent read's scan.
+#[derive(Debug)]
+pub(crate) struct ReadPage {
+    pub(crate) read: ReadId,
+    pub(crate) result: Result<Page, Failure>,
+    /// The read must release it, or pass it on.
+    pub(crate) memory: Option<Reservation>,
+}
+
+/// How a client's scan is read, and who gets its page.
+#[derive(Debug, Default)]
+pub(crate) struct ScanOptions {
+    /// It gets the page instead of the host, with the cursor of that page alone.
+    pub(crate) read: Option<ReadId>,
+    pub(crate) basis: Basis,
+    pub(crate) bytes_max: Option<u64>,
+}
+
+/// The state from which a scan reads.
+#[derive(Debug, Default)]
+pub(crate) enum Basis {
+    /// The replicas that its consistency level allows.
+    #[default]
+    Live,
+    /// Any replicas, since the page is validated afterwards.
+    Unconfirmed,
+    /// A linearizable view of its one group. It fails with `SnapshotLost` if that has a lock in the range.
+    Unlocked,
+    Pinned(Box<PinSearch>),
 }
 
 /// A scan that waits for its groups.
@@ -79,6 +116,7 @@ struct ScatterGather {
     id: ScanId,
     client: ScanClient,
     query: GroupsScan,
+    basis: Basis,
     deadline: Mono,
     /// The size limit of the merged page.
     bytes_max: u64,
@@ -114,6 +152,7 @@ enum ScanClient {
         cursor: Vec<(GroupId, LogIndex)>,
         /// Whether the host expects an [`Output::Blocked`], and has not got one.
         reports_block: bool,
+        read: Option<ReadId>,
     },
     /// A [`Work::ScanGroups`], usually another node's.
     Peer(PendingId),
@@ -127,38 +166,51 @@ impl Scans {
         routes: Routes<'_>,
         requests: &Requests,
         (request, source): (RequestId, Option<Source>),
-        call: Scan,
+        (call, options): (Scan, ScanOptions),
         deadline: Mono,
-    ) -> ScanEffect {
+    ) -> Vec<PendingRequest> {
         let query = GroupsScan {
-            groups: match group_of_prefix(cx, &call.prefix) {
-                Some(group) => vec![group],
-                None => cx.data_groups().collect(),
+            groups: match &options.basis {
+                Basis::Pinned(search) if !search.keys.is_empty() => {
+                    groups_of_keys(cx, &search.keys)
+                }
+                Basis::Live | Basis::Unconfirmed | Basis::Unlocked | Basis::Pinned(_) => {
+                    groups_of_prefix(cx, &call.prefix)
+                }
             },
             prefix: call.prefix,
             listing: call.listing,
             after: call.after,
             limit: call.limit.min(cx.config.limits.scan_items_max),
-            consistency: call.consistency,
+            consistency: match options.basis {
+                Basis::Unconfirmed => Consistency::StaleOk,
+                Basis::Live | Basis::Unlocked | Basis::Pinned(_) => of_group(call.consistency),
+            },
         };
+        let is_pinned = matches!(options.basis, Basis::Pinned(_));
         let client = ScanClient::Host {
             request,
             source,
             started: cx.now,
             cursor: call.cursor,
-            reports_block: source.is_some(),
+            reports_block: source.is_some() && !is_pinned,
+            read: options.read,
         };
         let bytes_max = u64::from(cx.config.limits.scan_bytes_max) * u64::from(PARTS_PER_PAGE);
+        let bytes_max = bytes_max.min(options.bytes_max.unwrap_or(u64::MAX));
         let recent_peak_bytes = self.recent_peak_bytes;
-        let scan = self.insert(client, query, deadline, bytes_max);
-        if scan.query.limit <= TIGHT_LIMIT_MAX.get() && scan.query.listing.delimiter.is_none() {
+        let scan = self.insert(client, (query, options.basis), deadline, bytes_max);
+        if scan.query.limit <= TIGHT_LIMIT_MAX.get()
+            && scan.query.listing.delimiter.is_none()
+            && !is_pinned
+        {
             scan.shares = Shares::Tight;
         }
         if scan.memory.pool.is_for_wide_scans() && requests.is_full(cx, scan.memory.pool) {
             // Its first page would be dropped, so it queues at once.
-            return ScanEffect::Start(vec![scan.request_memory(cx, 2 * recent_peak_bytes)]);
+            return vec![scan.request_memory(cx, 2 * recent_peak_bytes)];
         }
-        ScanEffect::Start(scan.scatter(cx, routes))
+        scan.scatter(cx, routes)
     }
 
     /// A request of the scan is blocked. Tells the host, or returns the peer's request.
@@ -209,7 +261,7 @@ impl Scans {
         );
         let scan = self.insert(
             ScanClient::Peer(id),
-            query,
+            (query, Basis::Live),
             pending.deadline,
             bytes_max.into(),
         );
@@ -238,7 +290,7 @@ impl Scans {
             scan.memory = reservation;
             return ScanEffect::Start(scan.scatter(cx, routes));
         }
-        let progress = scan.gather(cx, routes.replicas, &finished.request, finished.result);
+        let progress = scan.gather(cx, routes, &finished.request, finished.result);
         if !scan.try_charge(cx, requests, &progress) {
             return ScanEffect::Start(vec![self.restart(cx, requests, id)]);
         }
@@ -252,7 +304,7 @@ impl Scans {
     fn insert(
         &mut self,
         client: ScanClient,
-        query: GroupsScan,
+        (query, basis): (GroupsScan, Basis),
         deadline: Mono,
         bytes_max: u64,
     ) -> &mut ScatterGather {
@@ -263,7 +315,9 @@ impl Scans {
         let pool = match client {
             ScanClient::Peer(_) => Pool::PeerScans,
             ScanClient::Host { .. } if query.groups.len() == 1 => Pool::Responses,
-            ScanClient::Host { .. } if query.consistency == Consistency::StaleOk => {
+            ScanClient::Host { .. }
+                if query.consistency == Consistency::StaleOk && matches!(basis, Basis::Live) =>
+            {
                 Pool::StaleScans
             }
             ScanClient::Host { .. } => Pool::ClientScans,
@@ -273,6 +327,7 @@ impl Scans {
             client,
             missing_groups: query.groups.len(),
             query,
+            basis,
             deadline,
             bytes_max,
             shares: Shares::Ample,
@@ -305,14 +360,22 @@ impl Scans {
                 request,
                 started,
                 cursor,
+                read,
                 ..
             } => {
                 if let Ok(page) = &mut result {
                     if let [scanned] = page.cursor[..] {
                         page.cursor = cursor_of_all_groups(cx, replicas, scanned);
                     }
-                    // A watch from the last page's cursor must also get the changes to keys of
-                    // earlier pages. So each group keeps the lowest position of any page.
+                }
+                if let Some(read) = read {
+                    return ScanEffect::Page(ReadPage {
+                        read,
+                        result,
+                        memory,
+                    });
+                }
+                if let Ok(page) = &mut result {
                     lower(&mut page.cursor, &cursor);
                 }
                 cx.hand_over(

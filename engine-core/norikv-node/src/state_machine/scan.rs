@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 use norikv_placement::{shard_of, shard_of_prefix};
-use norikv_protocol::{Item, Listing, Page};
+use norikv_protocol::{Bounds, Item, Listing, Page, Response};
 use norikv_types::{GroupId, ShardId, WallMs};
 
 #[cfg(feature = "mutants")]
@@ -21,8 +21,9 @@ use super::mutants;
 use crate::PortError;
 
 use super::index::{IndexedGroups, needs_index, value_length};
-use super::keys::{INDEX_PREFIX, data_key, data_prefix, shard_in};
+use super::keys::{INDEX_PREFIX, data_key, data_prefix, shard_in, successor};
 use super::lock_table::Covered;
+use super::lookup::get;
 use super::records::{corrupt, decode_value};
 use super::span::Span;
 use super::view::{Cursor, GroupState, StateView};
@@ -132,6 +133,83 @@ pub(crate) fn scan_shards<V: StateView>(
     Ok(page)
 }
 
+/// Like [`scan`], for those of `keys` that exist. They ascend, and each comes with its group, one of `groups`.
+///
+/// # Errors
+/// As [`scan`].
+pub(crate) fn scan_keys<'k, V: StateView>(
+    view: &V,
+    groups: &[GroupId],
+    keys: impl Iterator<Item = (GroupId, &'k Bytes)>,
+    query: &ScanQuery<'_>,
+) -> Result<Page, PortError> {
+    let mut page = Page::default();
+    for &group in groups {
+        add_to_cursor(view, group, &mut page)?;
+    }
+    let mut bytes = 0;
+    for (group, key) in keys {
+        let Response::Value {
+            value,
+            version,
+            expires_at,
+        } = get(view, group, key)?
+        else {
+            continue;
+        };
+        let value = if query.listing.has_values() {
+            value
+        } else {
+            Bytes::new()
+        };
+        if !query.try_reserve(&mut page, &mut bytes, (key.len() + value.len()) as u64) {
+            break;
+        }
+        let key = key.clone();
+        page.items.push(Item {
+            key,
+            value,
+            version,
+            expires_at,
+        });
+    }
+    Ok(page)
+}
+
+/// The keys that a scan has yet to list after the item `after`.
+pub(crate) fn remaining_range(prefix: &[u8], listing: &Listing, after: Option<&[u8]>) -> Bounds {
+    span_after(prefix, listing, after).into_bounds()
+}
+
+/// The keys that decide the page after the item `after`. If it has more, it ends with the item `last`.
+pub(crate) fn range_of_page(
+    prefix: &[u8],
+    listing: &Listing,
+    after: Option<&[u8]>,
+    last: Option<&[u8]>,
+) -> Bounds {
+    let mut range = remaining_range(prefix, listing, after);
+    let Some(last) = last else { return range };
+    if listing.reverse {
+        range.from = range.from.max(Some(Bytes::copy_from_slice(last)));
+    } else {
+        let end = listing
+            .folder(prefix, last)
+            .map_or_else(|| Some([last, &[0]].concat()), successor);
+        range.to = range.to.into_iter().chain(end.map(Bytes::from)).min();
+    }
+    range
+}
+
+fn span_after(prefix: &[u8], listing: &Listing, after: Option<&[u8]>) -> Span {
+    let span = Span::new(prefix, &listing.bounds);
+    match after.and_then(|after| listing.folder(prefix, after)) {
+        _ if listing.reverse => span.below(after),
+        Some(folder) => span.above_prefix(folder),
+        None => span.above(after),
+    }
+}
+
 /// Reads the state of `group`, and adds its applied index to the page's cursor.
 fn add_to_cursor<V: StateView>(
     view: &V,
@@ -155,12 +233,7 @@ impl ScanQuery<'_> {
 
     /// The keys whose items come after the item `after`.
     fn span(&self, after: Option<&[u8]>) -> Span {
-        let span = Span::new(self.prefix, &self.listing.bounds);
-        match after.and_then(|after| self.listing.folder(self.prefix, after)) {
-            _ if self.listing.reverse => span.below(after),
-            Some(folder) => span.above_prefix(folder),
-            None => span.above(after),
-        }
+        span_after(self.prefix, self.listing, after)
     }
 
     /// Counts an item of `size` in a page that has `bytes`. If the page is full, sets `more` and

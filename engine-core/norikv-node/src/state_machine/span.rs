@@ -48,6 +48,10 @@ impl Span {
         self
     }
 
+    pub(super) fn into_bounds(self) -> Bounds {
+        Bounds::new(Some(self.from.into()), self.to.map(Bytes::from))
+    }
+
     /// No key of the span is below this one.
     pub(super) fn start(&self) -> &[u8] {
         &self.from

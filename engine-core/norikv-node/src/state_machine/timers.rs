@@ -168,5 +168,19 @@ pub(crate) fn due_timers<V: StateView>(
     Ok(Response::Timers { keys, next, resume })
 }
 
+/// Whether a timer is due after `after`, and no later than `until`.
+///
+/// # Errors
+/// Any error of the view.
+pub(crate) fn has_timer_between<V: StateView>(
+    view: &V,
+    group: GroupId,
+    after: WallMs,
+    until: WallMs,
+) -> Result<bool, PortError> {
+    let above = |time: WallMs| queue_key(group, WallMs(time.0.saturating_add(1)), &[]);
+    Ok(after < until && view.range(above(after), above(until)).next()?.is_some())
+}
+
 /// The size limit of the keys in one answer.
 const KEYS_BYTES_MAX: Threshold<usize> = Threshold::new("node_timer_page_bytes", 4 << 20);

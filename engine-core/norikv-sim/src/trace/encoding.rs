@@ -280,6 +280,8 @@ impl Encode for Query {
             Self::DryRun { group, command, since } => put!(out; 12_u8, group, command, since),
             Self::Namespace { group, query } => put!(out; 13_u8, group, **query),
             Self::Branches { group } => put!(out; 14_u8, group),
+            Self::Inspect(inspection) => put!(out; 16_u8, **inspection),
+            Self::Pinned(query) => put!(out; 17_u8, **query),
             Self::GetGroup { group, keys, keys_only } => put!(out; 15_u8, group, keys, keys_only),
         }
     }
@@ -351,6 +353,7 @@ by_fields! {
 }
 
 by_serde! {
+    norikv_node::ports::Inspection, norikv_node::ports::PinnedQuery,
     norikv_protocol::Resume, norikv_protocol::SnapshotId,
     (), bool, u8, u16, u32, u64, i64, [u8; 8], String, Bytes, (GroupId, LogIndex),
     Applied, ErrorKind, GroupId, LogIndex, Mono, NodeId, ShardId, Term, Version, WallMs,

@@ -6,7 +6,7 @@
 /// The engine must be correct, and make progress, with the lowest value. `node_sessions` and
 /// `node_session_bytes` decide the outcome of a retried write; clients can also notice
 /// `node_history_bytes` and `node_stream_buffer_bytes`, which decide when a watch is compacted.
-pub(super) const RANGES: [(&str, u32, u32); 83] = [
+pub(super) const RANGES: [(&str, u32, u32); 85] = [
     // nori-lsm
     ("lsm_neighbour_steps", 1, 4),
     ("lsm_reclaim_grace_ms", 100, 4_000),
@@ -96,6 +96,8 @@ pub(super) const RANGES: [(&str, u32, u32); 83] = [
     ("node_sweep_changes", 1, 16),
     ("node_surveyed_timers", 1, 4),
     ("node_outcome_bytes", 1, 4),
+    ("node_tenant_pins", 8, 32),
+    ("node_listed_key_bytes", 8, 256),
 ];
 
 /// The index of `name` in [`RANGES`].

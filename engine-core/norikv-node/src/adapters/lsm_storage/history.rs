@@ -17,6 +17,7 @@ use self::evicted::Evicted;
 #[cfg(feature = "mutants")]
 use super::mutants;
 use crate::ports::PrefixSet;
+use crate::ports::inspection::KeySet;
 use crate::response::event_bytes;
 
 /// The latest events of one group.
@@ -72,6 +73,7 @@ pub(super) struct Filter<'a> {
 pub(super) enum Keys<'a> {
     Prefix(&'a [u8]),
     Set(&'a PrefixSet),
+    OfRead(&'a KeySet),
 }
 
 impl Keys<'_> {
@@ -79,6 +81,7 @@ impl Keys<'_> {
         match self {
             Self::Prefix(prefix) => key.starts_with(prefix),
             Self::Set(set) => set.contains(key),
+            Self::OfRead(set) => set.contains(key),
         }
     }
 
@@ -87,6 +90,7 @@ impl Keys<'_> {
         match self {
             Self::Prefix(prefix) => other.starts_with(prefix) || prefix.starts_with(other),
             Self::Set(set) => set.overlaps(other),
+            Self::OfRead(set) => set.overlaps(other),
         }
     }
 }
@@ -188,6 +192,20 @@ impl History {
     /// The size of all events but those of the newest index.
     pub(super) const fn evictable_bytes(&self) -> u64 {
         self.bytes - self.newest_bytes
+    }
+
+    /// Whether it can tell that no entry after `since`, up to `until`, has written one of `keys`. An expiry is no write.
+    pub(super) fn is_unchanged(&self, keys: &KeySet, since: LogIndex, until: LogIndex) -> bool {
+        let position = |index| (self.events).partition_point(|event| event.version.index <= index);
+        #[cfg(feature = "mutants")]
+        let until = mutants::without_newest_events(until);
+        let is_write =
+            |event: &WatchEvent| keys.contains(&event.key) && !self.is_expiry(event.version.index);
+        self.evicted.last_of(Keys::OfRead(keys)) <= since
+            && !self
+                .events
+                .range(position(since)..position(until.max(since)))
+                .any(is_write)
     }
 
     /// Returns the events after `after` that pass the filter. `limit` and `bytes_max` are

@@ -66,6 +66,20 @@ impl<'a> LsmView<'a> {
         }
     }
 
+    /// The store as of `snapshot`, in which `groups` have these `states`.
+    pub(super) fn with_states(
+        lsm: &'a Lsm,
+        snapshot: Snapshot,
+        groups: &'a [GroupId],
+        mut states: impl Iterator<Item = GroupState>,
+    ) -> Self {
+        Self {
+            groups,
+            states: (states.next(), states.map(Some).collect()),
+            ..Self::at(lsm, snapshot)
+        }
+    }
+
     /// The store as it is now, for a reader that needs no group's state.
     pub(super) fn new(lsm: &'a Lsm) -> Self {
         Self::at(lsm, lsm.snapshot())

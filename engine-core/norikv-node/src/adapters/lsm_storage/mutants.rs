@@ -105,3 +105,17 @@ pub(super) fn older_record(view: &LsmView<'_>, group: GroupId) -> Option<GroupRe
 pub(super) fn rejects_older_snapshot() -> bool {
     breaks(Mutant::SuspendedRejectsOlderSnapshot)
 }
+
+/// Validates a read although one of its keys is locked.
+pub(super) fn validation_ignores_locks() -> bool {
+    breaks(Mutant::ValidationIgnoresLocks) || breaks(Mutant::CutIgnoresLocks)
+}
+
+/// Validates a read by a history that lacks the last entry of its view.
+pub(super) fn without_newest_events(until: LogIndex) -> LogIndex {
+    LogIndex(
+        until
+            .0
+            .saturating_sub(breaks(Mutant::ValidationMissesNewestEvents).into()),
+    )
+}

@@ -84,6 +84,8 @@ impl Inner {
                     state_machine::branches(view, *group).map(|all| Response::Branches(all.into()))
                 })
             }
+            Query::Inspect(inspection) => self.inspect(inspection, true),
+            Query::Pinned(query) => self.scan_pinned(query),
             Query::Position { group, prefix } => self.position(*group, prefix),
             Query::Growth {
                 group,
@@ -124,7 +126,12 @@ impl Inner {
             Query::Namespace { group, query } if query.lookup.is_point() => {
                 self.read_namespace_in_memory(*group, query)
             }
+            Query::Inspect(inspection) if self.is_quick(inspection) => {
+                self.inspect(inspection, false).ok()
+            }
             Query::GetGroup { .. }
+            | Query::Inspect(_)
+            | Query::Pinned(_)
             | Query::Namespace { .. }
             | Query::List { .. }
             | Query::ScanGroups { .. }
@@ -211,7 +218,7 @@ impl Inner {
     }
 }
 
-fn response_of(mut page: Page) -> Response {
+pub(super) fn response_of(mut page: Page) -> Response {
     for item in &mut page.items {
         state_machine::detach(&mut item.key);
         state_machine::detach(&mut item.value);

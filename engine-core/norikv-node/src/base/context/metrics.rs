@@ -57,6 +57,12 @@ pub(crate) struct NodeMetrics {
     pub(crate) lock_age: Gauge,
     pub(crate) cuts: Counter,
     pub(crate) cut_pause: Counter,
+    pub(crate) pauses: Counter,
+    pub(crate) read_retries: Counter,
+    pub(crate) snapshot_attempts: Counter,
+    pub(crate) pins: Gauge,
+    pub(crate) pinned_bytes: Gauge,
+    pub(crate) pins_evicted: Counter,
     committed: BTreeMap<GroupId, LogIndex>,
     snapshots_resumed: Counter,
     frames_rejected: BTreeMap<&'static str, Counter>,
@@ -195,13 +201,34 @@ impl NodeMetrics {
                 "norikv_lock_age_seconds",
                 "Age of the oldest lock in the groups that this node leads.",
             )?,
-            cuts: counter(
-                "norikv_cuts",
-                "Consistent cuts taken for backups and snapshots.",
-            )?,
+            cuts: counter("norikv_cuts", "Consistent cuts taken for backups.")?,
             cut_pause: counter(
                 "norikv_cut_pause_milliseconds",
-                "How long writes were paused by the consistent cuts that this node took.",
+                "How long this node has had writes paused for consistent reads and cuts.",
+            )?,
+            pauses: counter(
+                "norikv_read_pauses",
+                "Times that this node has had writes paused for consistent reads and cuts.",
+            )?,
+            read_retries: counter(
+                "norikv_read_retries",
+                "Tries of consistent reads that had to be repeated, mostly because their keys had changed.",
+            )?,
+            snapshot_attempts: counter(
+                "norikv_read_snapshot_attempts",
+                "Attempts to pin a snapshot for a read, or to take a cut.",
+            )?,
+            pins: gauge(
+                "norikv_read_pins",
+                "Snapshots that this node keeps for scans.",
+            )?,
+            pinned_bytes: gauge(
+                "norikv_read_pinned_bytes",
+                "The most disk space that one of those snapshots keeps from being freed.",
+            )?,
+            pins_evicted: counter(
+                "norikv_read_pins_evicted",
+                "Snapshots of unfinished scans that were dropped for lack of disk space, or at the limit of pins.",
             )?,
             committed: BTreeMap::new(),
             snapshots_resumed: counter(

@@ -41,6 +41,10 @@ impl Offset {
         Self(ms)
     }
 
+    pub(crate) const fn ms(self) -> u64 {
+        self.0
+    }
+
     pub(crate) const fn duration(self) -> Duration {
         Duration::from_millis(self.0)
     }
@@ -78,6 +82,9 @@ impl Offset {
             | WorkResult::Committed { .. }
             | WorkResult::Unlocked { .. }
             | WorkResult::Findings(_)
+            | WorkResult::Inspected(_)
+            | WorkResult::Report(_)
+            | WorkResult::Taken(_)
             | WorkResult::Unfinished(_)
             | WorkResult::Confirmed
             | WorkResult::NotServedHere => {}

@@ -107,6 +107,9 @@ impl Class {
             | Work::Turn(_)
             | Work::Namespace(_)
             | Work::Branches
+            | Work::ListUnlocked(_)
+            | Work::Visit(_)
+            | Work::PausedAttempt(_)
             | Work::Timers { .. }
             | Work::Confirm(_)
             | Work::ConfirmGroups(_)

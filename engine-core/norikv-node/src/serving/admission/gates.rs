@@ -72,6 +72,8 @@ impl Ticket {
         let is_exempt = |work: &Work| {
             // Cuts limit their own rate, and turns need neither the log nor the storage.
             matches!(work, Work::Cut(_) | Work::Turn(_))
+                // A gate belongs to a leader, and a pin to none.
+                || matches!(work, Work::Visit(_))
                 || work.is_local()
                 || matches!(work, Work::Namespace(read) if read.role != ReadRole::Request)
         };

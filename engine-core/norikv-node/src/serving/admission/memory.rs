@@ -287,6 +287,11 @@ impl Claim {
 /// The most that `query` can find; `None` if that is small.
 pub(super) fn lookup_reservation(cx: &Context, query: &Query) -> Option<Reservation> {
     let item_bytes = item_bytes_max(&cx.config.limits);
+    let page = |limit: u32, bytes_max: u32| {
+        // The first item is returned even if it exceeds `bytes_max`.
+        let bytes = u64::from(bytes_max).min(item_bytes * u64::from(limit));
+        Reservation::new(Pool::PageLookups, bytes.max(item_bytes))
+    };
     Some(match *query {
         Query::Get { .. } | Query::GetGroup { .. } => {
             Reservation::new(Pool::ValueLookups, item_bytes)
@@ -299,11 +304,8 @@ pub(super) fn lookup_reservation(cx: &Context, query: &Query) -> Option<Reservat
         }
         | Query::ScanShards {
             limit, bytes_max, ..
-        } => {
-            // The first item is returned even if it exceeds `bytes_max`.
-            let bytes = u64::from(bytes_max).min(item_bytes * u64::from(limit));
-            Reservation::new(Pool::PageLookups, bytes.max(item_bytes))
-        }
+        } => page(limit, bytes_max),
+        Query::Pinned(ref query) => page(query.limit, query.bytes_max),
         Query::Namespace { ref query, .. } => {
             let read = query.lookup.client_read();
             let pool = if query.lookup.is_point() {
@@ -321,6 +323,7 @@ pub(super) fn lookup_reservation(cx: &Context, query: &Query) -> Option<Reservat
         | Query::Count { .. }
         | Query::Timers { .. }
         | Query::Position { .. }
+        | Query::Inspect(_)
         | Query::Branches { .. } => return None,
     })
 }
@@ -356,7 +359,7 @@ pub(super) fn response_charge(
         | Work::Count { .. }
         | Work::Cut(_)
         | Work::Turn(_)
-        | Work::Branches
+        | Work::Branches | Work::ListUnlocked(_) | Work::Visit(_) | Work::PausedAttempt(_)
         // And these never come from the host.
         | Work::Scan { .. }
         | Work::List { .. }

@@ -52,6 +52,8 @@ pub(crate) enum Action {
     Resolve(AttemptId),
     /// Start it as a cut.
     Cut,
+    /// Queue it for a pause of writes.
+    Pause,
     /// Its entry has met a lock, and changed nothing. Queue it.
     Block(BlockingLock),
     /// Read again once the group's time has advanced.
@@ -77,6 +79,9 @@ impl Action {
 
     /// Ends a prepare that must not wait.
     pub(super) const CONFLICT: Self = Self::Finish(Ok(WorkResult::Conflict));
+
+    /// Ends a visit whose node has not responded.
+    pub(super) const UNREACHED: Self = Self::Finish(Ok(WorkResult::NotServedHere));
 
     /// Ends a request that was not applied.
     pub(crate) fn reject(kind: ErrorKind, message: impl Into<String>) -> Self {

@@ -245,6 +245,11 @@ impl Requests {
         if !is_asked || reply.boot != cx.config.boot {
             return None;
         }
+        if matches!(pending.work, Work::Visit(_)) {
+            // It has no group whose leader could be noted, and no other node could serve it.
+            let result: Result<Response, Failure> = reply.result.into();
+            return Some((id, Action::Finish(result.and_then(WorkResult::decode))));
+        }
         replicas.note_leader(group, reply.leader);
         if self.note_relay(cx, group, from, reply.leader) {
             for parked in self.table.parked(group) {

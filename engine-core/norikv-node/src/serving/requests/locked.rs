@@ -14,7 +14,8 @@
 //!
 //! This makes the read of each key linearizable, but not that of a range as a whole. A repeated lookup
 //! may return the old value under a later lock, together with another key that was written after that
-//! lock's transaction had committed. Both writes are concurrent with the read.
+//! lock's transaction had committed. Both writes are concurrent with the read. A
+//! [consistent read](crate::reads) therefore rejects a view with any lock.
 
 use core::ops::ControlFlow::{self, Break, Continue};
 

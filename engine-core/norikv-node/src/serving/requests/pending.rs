@@ -3,6 +3,7 @@
 //! **Invariant: a request ends exactly once, with a response or a failure, at its deadline at the
 //! latest.** So the modules that start requests can count their results.
 
+use alloc::boxed::Box;
 use alloc::vec::Vec;
 use core::time::Duration;
 
@@ -10,10 +11,13 @@ use norikv_protocol::Source;
 use norikv_types::{Applied, GroupId, LogIndex, Mono, NodeId, Version, WallMs};
 
 use super::corruption::Detour;
+use super::visits::Arrival;
 use crate::RequestId;
 use crate::base::context::Context;
 use crate::base::context::metrics::CallKind;
-use crate::base::ids::{MapTaskId, NamespaceTask, PendingId, RoundId, ScanId, TaskId, WatchId};
+use crate::base::ids::{
+    MapTaskId, NamespaceTask, PendingId, ReadId, RoundId, ScanId, TaskId, WatchId,
+};
 use crate::command::Command;
 use crate::disk::space::Growth;
 use crate::replicas::LocalReplica;
@@ -63,15 +67,17 @@ pub(crate) struct PendingRequest {
     pub(crate) stage: Stage,
 }
 
-/// The locks that a request has met.
+/// What a request has waited for.
 #[derive(Debug, Default)]
 pub(super) struct Waits {
-    /// The coordinator group of the last of them, for the message of a timeout.
+    /// The coordinator group of the last lock that it has met, for the message of a timeout.
     pub(super) coordinator_group: Option<GroupId>,
     /// It is a read: the position at which each group with locks was first looked up, ascending.
     pub(super) first_lookup: Vec<(GroupId, LogIndex)>,
     /// Its deadline was moved earlier, so that its failure arrives in time.
     pub(super) ends_early: bool,
+    /// It is a step of a round at this node.
+    pub(super) arrival: Option<Box<Arrival>>,
 }
 
 impl PendingRequest {
@@ -256,6 +262,10 @@ pub(crate) enum Client {
     Probe,
     /// A round of a cut.
     Cut(RoundId),
+    /// A round of consistent reads.
+    Round(RoundId),
+    /// A consistent read, which waits for a pause or for a group's leader.
+    Read(ReadId),
     /// Reads of the group that wait for a tick.
     Tick,
     /// A watch of a group that has no replica here.
@@ -313,13 +323,13 @@ pub(crate) enum Stage {
     Queued,
     /// A client waits to be first in the queue of a key.
     AwaitsTurn,
-    /// A write waits for the end of a cut.
+    /// A write waits for the end of a pause.
     Paused,
     /// A transaction across groups waits for this attempt, which has not proposed its commit.
     Preparing(TaskId),
     /// The attempt has proposed its commit.
     Committing(TaskId),
-    /// A cut waits for its rounds.
+    /// A cut or a paused attempt waits for its rounds.
     Cutting,
     /// Waits for the reply of another node, which will carry this token.
     Forwarded { to: NodeId, token: u64 },

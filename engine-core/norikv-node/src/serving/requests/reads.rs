@@ -78,7 +78,7 @@ impl Requests {
     pub(crate) fn read(
         &mut self,
         cx: &mut Context,
-        replicas: &LocalReplicas,
+        replicas: &mut LocalReplicas,
         liveness: &Liveness,
         id: PendingId,
     ) -> Action {
@@ -140,6 +140,15 @@ impl Requests {
                 return Action::JoinRound;
             }
             Work::Confirm(_) => return Action::Finish(Ok(WorkResult::Confirmed)),
+            Work::Visit(_) => return self.read_visit(cx, replicas, id),
+            Work::ListUnlocked(scan) => Query::List {
+                group,
+                prefix: scan.prefix.clone(),
+                listing: Box::new(scan.listing.clone()),
+                after: scan.after.clone(),
+                limit: scan.limit.clamp(1, limits.scan_items_max),
+                bytes_max: share_bytes(limits.scan_bytes_max, 1, cx.router.groups()),
+            },
             Work::ReadGroups(scan) => Query::ScanGroups {
                 groups: scan.groups.clone(),
                 prefix: scan.prefix.clone(),
@@ -215,11 +224,21 @@ impl Requests {
             | Work::Resolve(_)
             | Work::Turn(_)
             | Work::Reserve
+            | Work::PausedAttempt(_)
             | Work::Cut(_) => unreachable!("another module runs this work"),
         };
-        if let Break(decision) = self
-            .admission
-            .reserve_lookup(cx, pending.applicant(id), &query)
+        self.reserve_and_look_up(cx, id, query)
+    }
+
+    pub(super) fn reserve_and_look_up(
+        &mut self,
+        cx: &mut Context,
+        id: PendingId,
+        query: Query,
+    ) -> Action {
+        if let Break(decision) =
+            self.admission
+                .reserve_lookup(cx, self.table[id].applicant(id), &query)
         {
             return self.hold_back(id, decision);
         }
@@ -302,11 +321,18 @@ impl Requests {
         if self.table[id].work.is_write() {
             return Some(self.handle_measurement(id, &result.map(|found| found.response)));
         }
+        if matches!(self.table[id].work, Work::Visit(_)) {
+            return Some(self.handle_visit_lookup(cx, replicas, id, result));
+        }
         if let Ok(QueryResult { holders, .. }) = &result
             && !holders.is_empty()
-            && let Break(action) = self.wait_for_locks(replicas, id, holders)
         {
-            return Some(action);
+            if let Break(action) = self.wait_for_locks(replicas, id, holders) {
+                return Some(action);
+            }
+            if matches!(self.table[id].work, Work::ListUnlocked(_)) {
+                return Some(Action::CONFLICT);
+            }
         }
         Some(match result.map(|found| found.response) {
             Ok(WorkResult::Client(reply)) if self.needs_tick(cx, replicas, id, &reply) => {

@@ -74,6 +74,10 @@ impl Requests {
                 Break(decision) => self.hold_back(id, decision),
             };
         }
+        if let Work::Visit(visit) = &pending.work {
+            let node = visit.node;
+            return self.dispatch_visit(cx, replicas, liveness, (id, node));
+        }
         let replica = replicas.get(pending.group);
         let leads = replica.is_some_and(LocalReplica::leads);
         let is_leader_duty = match pending.client {
@@ -88,6 +92,8 @@ impl Requests {
             | Client::Forget
             | Client::Probe
             | Client::Cut(_)
+            | Client::Round(_)
+            | Client::Read(_)
             | Client::Tick
             | Client::Watch(_)
             | Client::Map(_)
@@ -287,7 +293,8 @@ impl Requests {
             Work::Coordinate { .. } => return Action::Coordinate,
             Work::Resolve(attempt) => return Action::Resolve(attempt),
             Work::Cut(_) => return Action::Cut,
-            Work::Reserve => unreachable!("`dispatch` ends this work"),
+            Work::PausedAttempt(_) => return Action::Pause,
+            Work::Reserve | Work::Visit(_) => unreachable!("this work needs no leader"),
             Work::Turn(ref turn) => return self.serve_turn(cx, id, &turn.clone()),
             Work::Position { pause, .. } => {
                 self.write_pauses.begin(cx.now, group, pause);
@@ -314,6 +321,7 @@ impl Requests {
             | Work::Count { consistency, .. }
             | Work::ScanShards { consistency, .. }
             | Work::Confirm(consistency) => consistency,
+            Work::ListUnlocked(ref scan) => scan.consistency,
             Work::Namespace(ref read) => read.consistency,
         };
         let mode = match consistency {

@@ -238,8 +238,8 @@ impl PendingRequests {
     /// `leader` instead. That node may be dead, and its connection times out much later.
     pub(crate) fn forwarded_elsewhere(&self, group: GroupId, leader: NodeId) -> Vec<PendingId> {
         let is_elsewhere = |pending: &PendingRequest| {
-            // Any replica can serve a watch.
-            let needs_leader = !pending.work.is_watch();
+            // Any replica can serve a watch, and a visit has its own node.
+            let needs_leader = !pending.work.is_watch() && !matches!(pending.work, Work::Visit(_));
             let is_elsewhere = matches!(pending.stage, Stage::Forwarded { to, .. } if to != leader);
             is_elsewhere && needs_leader && pending.is_repeatable()
         };

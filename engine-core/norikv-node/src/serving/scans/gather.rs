@@ -6,10 +6,10 @@
 use alloc::vec::Vec;
 
 use norikv_protocol::{Consistency, Failure, Page, Response};
-use norikv_types::{GroupId, LogIndex};
+use norikv_types::{ErrorKind, GroupId, LogIndex};
 
 use super::merge::merge;
-use super::{ScatterGather, Shares};
+use super::{Routes, ScatterGather, Shares};
 use crate::base::context::Context;
 use crate::replicas::LocalReplicas;
 use crate::response::{WorkResult, page_memory_bytes, unexpected_response};
@@ -57,11 +57,17 @@ impl ScatterGather {
     pub(super) fn gather(
         &mut self,
         cx: &Context,
-        replicas: &LocalReplicas,
+        routes: Routes<'_>,
         request: &PendingRequest,
         result: Result<WorkResult, Failure>,
     ) -> Progress {
+        let replicas = routes.replicas;
         let progress = match (&request.work, result) {
+            (Work::Visit(visit), result) => self.handle_pinned_page(cx, routes, visit, result),
+            (Work::ListUnlocked(_), Ok(WorkResult::Conflict)) => {
+                let message = "a transaction has locked a key in the range";
+                Progress::Done(Err(Failure::rejected(ErrorKind::SnapshotLost, message)))
+            }
             (Work::ReadGroups(_), result) => self.handle_local_page(cx, replicas, result),
             (_, Err(failure)) => Progress::Done(Err(failure)),
             (Work::ConfirmGroups(groups), Ok(WorkResult::NotServedHere)) => {
@@ -88,6 +94,21 @@ impl ScatterGather {
             }
             Progress::Waiting | Progress::Start(_) | Progress::Done(_) => progress,
         }
+    }
+
+    /// Starts the local read of `groups` that need no confirmation.
+    pub(super) fn read_at_once(
+        &mut self,
+        replicas: &LocalReplicas,
+        groups: &[GroupId],
+    ) -> Vec<PendingRequest> {
+        self.local_read.begin(groups.len());
+        let Progress::Start(requests) =
+            self.handle_confirmation(replicas, groups, &WorkResult::Confirmed)
+        else {
+            unreachable!("a confirmation only starts requests");
+        };
+        requests
     }
 
     /// Starts the local read once every one of its groups has a `response`.
@@ -182,7 +203,7 @@ impl ScatterGather {
     }
 
     /// Adds a partial page that covers `group_count` groups.
-    fn add_page(&mut self, response: WorkResult, group_count: usize) -> Progress {
+    pub(super) fn add_page(&mut self, response: WorkResult, group_count: usize) -> Progress {
         let WorkResult::Client(Response::Page(page)) = response else {
             return Progress::Done(Err(unexpected_response("a scan")));
         };

@@ -4,7 +4,7 @@
 //! groups runs at most twice for lack of memory.
 
 use super::gather::Progress;
-use super::{ScanClient, Scans, ScatterGather, Shares};
+use super::{Basis, ScanClient, Scans, ScatterGather, Shares};
 use crate::base::context::Context;
 use crate::base::ids::ScanId;
 use crate::reservation::Reservation;
@@ -21,10 +21,18 @@ impl Scans {
         requests: &mut Requests,
         id: ScanId,
     ) -> PendingRequest {
-        let old = self.by_id.remove(&id).expect("it has not ended");
+        let mut old = self.by_id.remove(&id).expect("it has not ended");
         requests.release(cx, old.memory);
         // Under a new id, it ignores the results that are still on their way.
-        let scan = self.insert(old.client, old.query, old.deadline, old.bytes_max);
+        if let Basis::Pinned(search) = &mut old.basis {
+            search.restart();
+        }
+        let scan = self.insert(
+            old.client,
+            (old.query, old.basis),
+            old.deadline,
+            old.bytes_max,
+        );
         if old.shares == Shares::Tight {
             scan.shares = Shares::Tight;
         }

@@ -80,8 +80,9 @@ const fn size(item: &Item) -> u64 {
     (item.key.len() + item.value.len()) as u64
 }
 
-/// Takes the lower position of each group.
-pub(super) fn lower(cursor: &mut [(GroupId, LogIndex)], before: &[(GroupId, LogIndex)]) {
+/// Takes the lower position of each group. A watch from the last page's cursor must also get the changes to the keys
+/// of earlier pages.
+pub(crate) fn lower(cursor: &mut [(GroupId, LogIndex)], before: &[(GroupId, LogIndex)]) {
     let before: BTreeMap<GroupId, LogIndex> = before.iter().copied().collect();
     for (group, index) in cursor {
         if let Some(earlier) = before.get(group) {

@@ -11,9 +11,10 @@ use norikv_types::{GroupId, NodeId, Threshold};
 
 use super::gather::LocalRead;
 use super::merge::{share, tight_share};
-use super::{ScanClient, ScatterGather, Shares};
+use super::{Basis, ScanClient, ScatterGather, Shares};
 use crate::base::context::Context;
 use crate::membership::bootstrap::Bootstrap;
+use crate::membership::liveness::Liveness;
 use crate::membership::map::MapCopy;
 use crate::replicas::LocalReplicas;
 use crate::serving::requests::{Client, PendingRequest};
@@ -27,11 +28,22 @@ pub(crate) struct Routes<'a> {
     pub(crate) term_rounds: &'a TermRounds,
     pub(crate) bootstrap: &'a Bootstrap,
     pub(crate) map: &'a MapCopy,
+    pub(crate) liveness: &'a Liveness,
+}
+
+impl Routes<'_> {
+    pub(crate) fn cluster_version(self, cx: &Context) -> u16 {
+        self.map.serving_version(cx, self.bootstrap)
+    }
 }
 
 impl ScatterGather {
     /// Returns the first requests, which together cover each group once.
     pub(super) fn scatter(&mut self, cx: &Context, routes: Routes<'_>) -> Vec<PendingRequest> {
+        if matches!(self.basis, Basis::Pinned(_)) {
+            let requests = self.request_pins(cx, routes, &self.query.groups.clone());
+            return requests.expect("no node has been asked yet");
+        }
         let replicas = routes.replicas;
         let wants_round = self.wants_term_round(replicas);
         let mut local_groups = self.query.groups.clone();
@@ -72,10 +84,10 @@ impl ScatterGather {
         groups: &mut Vec<GroupId>,
     ) -> Vec<PendingRequest> {
         let mut requests = Vec::new();
-        if !matches!(
-            self.query.consistency,
-            Consistency::Linearizable | Consistency::Follower
-        ) {
+        let level = self.query.consistency;
+        if !matches!(self.basis, Basis::Unconfirmed)
+            && !matches!(level, Consistency::Linearizable | Consistency::Follower)
+        {
             return requests;
         }
         let is_remote_at = |group: GroupId, node: NodeId| {
@@ -149,10 +161,17 @@ impl ScatterGather {
                 .or_default()
                 .push(group);
         }
+        let is_readable =
+            |group: &GroupId| !replicas.awaits_skip(cx, *group) && !replicas.is_catching_up(*group);
         let mut requests = Vec::new();
         for (node, groups) in by_node {
             if node.is_none() || groups.len() == 1 {
                 requests.extend(groups.into_iter().map(|group| self.request_group(group)));
+            } else if node == Some(cx.config.id)
+                && consistency == Consistency::StaleOk
+                && groups.iter().all(is_readable)
+            {
+                requests.extend(self.read_at_once(replicas, &groups));
             } else if node == Some(cx.config.id) {
                 self.local_read.begin(groups.len());
                 let confirm = |group| self.request(group, Work::Confirm(consistency));
@@ -174,6 +193,10 @@ impl ScatterGather {
     }
 
     pub(super) fn request_group(&self, group: GroupId) -> PendingRequest {
+        let query = self.query_for(vec![group]);
+        if matches!(self.basis, Basis::Unlocked) {
+            return self.request(group, Work::ListUnlocked(Box::new(query)));
+        }
         let GroupsScan {
             prefix,
             listing,
@@ -181,7 +204,7 @@ impl ScatterGather {
             limit,
             consistency,
             ..
-        } = self.query_for(vec![group]);
+        } = query;
         let work = if listing.is_plain() {
             Work::Scan {
                 prefix,
@@ -223,7 +246,7 @@ impl ScatterGather {
     }
 
     /// The query for the share of `groups`.
-    fn query_for(&self, groups: Vec<GroupId>) -> GroupsScan {
+    pub(super) fn query_for(&self, groups: Vec<GroupId>) -> GroupsScan {
         let query = &self.query;
         let mut limit = self.share_of(groups.len());
         if query.listing.delimiter.is_some() {
@@ -246,7 +269,7 @@ impl ScatterGather {
         PendingRequest::new(group, work, Client::Scan(self.id), self.deadline).sent_by(source)
     }
 
-    const fn source(&self) -> Option<Source> {
+    pub(super) const fn source(&self) -> Option<Source> {
         match self.client {
             ScanClient::Host { source, .. } => source,
             ScanClient::Peer(_) => None,

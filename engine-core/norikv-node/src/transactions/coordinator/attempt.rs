@@ -192,7 +192,7 @@ impl Attempt {
                         env.cx.metrics.transaction_conflicts.add(1);
                     }
                     if round.waits {
-                        // A cut has paused the group, and needs this attempt's locks to end.
+                        // A read or a cut has paused these keys, and needs this attempt's locks to end.
                         return Progress::Aborted(Action::RetryLater);
                     }
                     self.rounds.note_conflict();
@@ -203,6 +203,9 @@ impl Attempt {
                 WorkResult::Client(_) => Progress::Aborted(Action::Finish(Ok(response))),
                 WorkResult::Committed { .. }
                 | WorkResult::Unlocked { .. }
+                | WorkResult::Inspected(_)
+                | WorkResult::Report(_)
+                | WorkResult::Taken(_)
                 | WorkResult::Position(_)
                 | WorkResult::Findings(_)
                 | WorkResult::Unfinished(_)

@@ -22,14 +22,21 @@ use crate::serving::requests::{Action, PendingRequest, Requests, Stage, pause, t
 use crate::wire::{PauseOrder, Work};
 
 impl Requests {
-    /// Holds a write back while its group is paused, or while earlier writes wait for its keys.
+    /// Holds a write back while its group or its key is paused, or while earlier writes wait for its keys.
     pub(super) fn wait_for_keys(&mut self, cx: &Context, id: PendingId) -> ControlFlow<Action> {
-        if self.write_pauses.is_empty() && self.lock_queue.is_empty() {
+        if self.write_pauses.is_empty()
+            && self.range_pauses.is_empty()
+            && self.lock_queue.is_empty()
+        {
             return Continue(());
         }
         let pending = &self.table[id];
         let group = pending.group;
-        match self.write_pauses.check(group, id, &pending.work) {
+        let verdict = match self.write_pauses.check(group, id, &pending.work) {
+            pause::Verdict::Propose => self.range_pauses.check(group, id, &pending.work),
+            verdict @ (pause::Verdict::Held | pause::Verdict::Conflict) => verdict,
+        };
+        match verdict {
             pause::Verdict::Propose => {}
             pause::Verdict::Conflict => return Break(Action::CONFLICT),
             pause::Verdict::Held => {
@@ -163,7 +170,8 @@ impl Requests {
 
     /// Ends the pauses and the turns that have reached their limit.
     pub(in crate::serving::requests) fn end_overdue_waits(&mut self, now: Mono) {
-        let held = self.write_pauses.end_overdue(now);
+        let mut held = self.write_pauses.end_overdue(now);
+        held.extend(self.range_pauses.end_overdue(now));
         self.resume_paused(held);
         self.turns.handle_timeout(now);
         self.take_turn_responses();
@@ -217,7 +225,7 @@ impl Requests {
         }
     }
 
-    fn resume_paused(&mut self, held: Vec<PendingId>) {
+    pub(in crate::serving::requests) fn resume_paused(&mut self, held: Vec<PendingId>) {
         for id in held {
             // A pause does not hear of the requests that time out, or are retried.
             if self
