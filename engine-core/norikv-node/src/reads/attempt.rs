@@ -60,8 +60,7 @@ enum Phase {
         positions: Vec<(GroupId, Version)>,
     },
     Validating {
-        /// Empty for [`Mode::OneView`].
-        checks: Vec<Check>,
+        check: Check,
         holders: Vec<NodeId>,
         /// One for each group.
         views: Vec<GroupView>,
@@ -167,7 +166,7 @@ impl Attempt {
                 positions: positions.clone(),
             },
             Phase::Validating {
-                checks,
+                check,
                 holders,
                 views,
                 ..
@@ -183,7 +182,7 @@ impl Attempt {
                     times: views.iter().map(|view| view.clock).collect(),
                 });
                 Step::Validate {
-                    checks: checks.clone(),
+                    checks: alloc::vec![check.clone()],
                     ending: Some(Ending { attempt, seal }),
                 }
             }
@@ -213,7 +212,7 @@ impl Attempt {
                     .ok_or(Obstacle::Changed)?;
                 let same = views().filter(|(_, view)| view.applied == chosen.applied);
                 Phase::Validating {
-                    checks: Vec::new(),
+                    check: Check::of_locks(self.target.keys.clone()),
                     holders: same.map(|(node, _)| node).collect(),
                     views: alloc::vec![chosen],
                     began: cx.now,
@@ -226,14 +225,15 @@ impl Attempt {
                     .collect();
                 let keys = self.target.keys.clone();
                 Phase::Validating {
-                    checks: alloc::vec![Check { keys, since }],
+                    check: Check { keys, since },
                     holders: findings.views.iter().map(|(node, _)| *node).collect(),
                     views: newest.collect(),
                     began: cx.now,
                 }
             }
             Phase::Validating { views, .. } => {
-                let is_valid = findings.conflicts.is_empty();
+                // For one view, this round has only delivered the seal.
+                let is_valid = findings.conflicts.is_empty() || self.mode == Mode::OneView;
                 #[cfg(feature = "mutants")]
                 let is_valid = is_valid || mutants::skips_validation_of_attempt();
                 return if is_valid {

@@ -67,7 +67,7 @@ pub(super) struct Read {
     state: State,
     /// The number of times that it has slept.
     sleeps: u32,
-    /// The number of its attempts with [`Mode::OneView`].
+    /// The number of its attempts with [`Mode::OneView`] since then.
     single_views: u32,
     /// Its shortest round.
     round_trip: Option<Duration>,
@@ -393,7 +393,7 @@ impl Read {
     }
 
     fn sleep(&mut self, cx: &Context) -> Next {
-        self.state = State::Sleeping;
+        (self.state, self.single_views) = (State::Sleeping, 0);
         // Waiting for the cluster version is no try.
         self.sleeps += u32::from(self.obstacle.is_some());
         Next::Sleep(cx.now + BACKOFF_MIN * (1 << self.sleeps.min(BACKOFF_DOUBLINGS_MAX)))

@@ -108,6 +108,8 @@ pub(crate) struct Requests {
     seen: SeenRequests,
     /// For groups whose replica here has no leader that can be reached.
     relays: BTreeMap<GroupId, Relay>,
+    /// The nodes that have not answered a visit, each with the time until which visits go through a relay.
+    unresponsive: BTreeMap<NodeId, Mono>,
     /// Reads that wait for a tick, which advances their group's replicated time.
     ticks: BTreeMap<GroupId, Vec<PendingId>>,
     pub(crate) locks: KnownLocks,
@@ -489,6 +491,11 @@ impl Requests {
         let stage = pending.stage;
         let pending = self.table.remove(id)?;
         self.finish_waiting(cx, id, &pending);
+        if let (Work::Visit(visit), Stage::Forwarded { to, .. }) = (&pending.work, stage)
+            && pending.deadline <= cx.now
+        {
+            self.note_unanswered(cx.now, visit.node, to);
+        }
         let result = result.map_err(|mut failure| {
             if pending.is_age_estimated && failure.kind == ErrorKind::IdempotencyExpired {
                 // A client that still waits sends the write again, with its true age.

@@ -30,7 +30,7 @@ fn cluster(nodes: u64) -> Cluster {
     cluster
 }
 
-fn set_clocks(cluster: &mut Cluster) {
+pub(crate) fn set_clocks(cluster: &mut Cluster) {
     let wall = WallMs(1_000_000 + cluster.now.as_nanos() / 1_000_000);
     for id in 1..=cluster.servers.len() as u64 {
         cluster.input(NodeId(id), Input::Wall(wall));

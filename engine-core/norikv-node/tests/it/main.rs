@@ -17,6 +17,7 @@ mod beginning;
 mod calls;
 mod change_streams;
 mod clocks;
+mod consistent_reads;
 mod contention;
 mod cuts;
 mod damage;

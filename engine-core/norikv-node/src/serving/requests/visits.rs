@@ -64,19 +64,39 @@ impl Requests {
             return self.arrive(cx, replicas, id);
         }
         let is_reachable = |node: NodeId| !liveness.is_down(node) && !liveness.is_silent(node);
-        if is_reachable(node) {
-            return Action::Forward(node);
+        let is_relayed = matches!(self.table[id].client, Client::Peer { .. });
+        let is_suspect = self
+            .unresponsive
+            .get(&node)
+            .is_some_and(|until| cx.now < *until);
+        let direct = if is_reachable(node) {
+            Action::Forward(node)
+        } else {
+            Action::UNREACHED
+        };
+        if is_relayed || is_reachable(node) && !is_suspect {
+            return direct;
         }
         // If only the link is cut, the node may still lead, and gossip reports it as alive.
         let alive = liveness.nodes_in(&[MemberState::Alive]);
-        let may_relay =
-            alive.contains(&node) && !matches!(self.table[id].client, Client::Peer { .. });
-        let is_relay = |relay: &NodeId| may_relay && *relay != cx.config.id && is_reachable(*relay);
+        let is_relay = |relay: &NodeId| {
+            alive.contains(&node) && ![node, cx.config.id].contains(relay) && is_reachable(*relay)
+        };
         let relays = Vec::from_iter(alive.iter().copied().filter(is_relay));
         // A relay may be cut off too, so each round tries another.
         let nth = (cx.now.as_nanos() / 1_000_000).checked_rem(relays.len() as u64);
         let relay = nth.and_then(|nth| relays.get(usize::try_from(nth).ok()?));
-        relay.map_or(Action::UNREACHED, |relay| Action::Forward(*relay))
+        relay.map_or(direct, |relay| Action::Forward(*relay))
+    }
+
+    /// Notes that a visit has timed out on its way through `via`. A link may lose frames without any sign, so the
+    /// next visits to its node take the other way.
+    pub(super) fn note_unanswered(&mut self, now: Mono, node: NodeId, via: NodeId) {
+        if via == node {
+            self.unresponsive.insert(node, now + RELAY_TIME);
+        } else {
+            self.unresponsive.remove(&node);
+        }
     }
 
     /// Looks a visit up, once its replicas have applied what it needs.
@@ -403,5 +423,6 @@ fn visit_of(pending: &PendingRequest) -> &Visit {
     visit
 }
 
+const RELAY_TIME: Duration = Duration::from_secs(30);
 /// A follower that needs longer is left out of the snapshot, since writes may be paused meanwhile.
 const FOLLOWER_WAIT_MAX: Duration = Duration::from_millis(50);
