@@ -15,18 +15,18 @@
 //! | checksum | 8 bytes of a SHA-256 of the range and the fields above |
 //!
 //! A count in the order of keys has format 2: the byte 2, the last key that it counted, and the
-//! checksum.
+//! checksum. A count of a snapshot has format 3, in which its [`Resume`] precedes the key.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
 use norikv_placement::SHARD_COUNT;
-use norikv_protocol::Position;
+use norikv_protocol::{Position, Resume};
 use norikv_types::{LogIndex, ShardId, WallMs, varint};
 use ring::digest::{Context, SHA256};
 
-use crate::KeyRange;
 use crate::cursor::take;
+use crate::{KeyRange, resume};
 
 /// Where a walk goes on. It is opaque to clients. The default is the start of a count.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -38,8 +38,10 @@ pub struct Continuation {
     pub up_to: Vec<LogIndex>,
     /// The time of an unanswered attempt that may have run steps beyond `position`.
     pub retried_since: Option<WallMs>,
-    /// The last key of a count in the order of keys. The other fields are then unused.
+    /// The last key of a count in the order of keys. The fields above are then unused.
     pub counted: Option<Bytes>,
+    /// The snapshot that such a count reads.
+    pub resume: Option<Resume>,
 }
 
 impl Continuation {
@@ -51,13 +53,19 @@ impl Continuation {
         if *sum != checksum(range, fields) {
             return None;
         }
-        if let [FORMAT_OF_KEYS, key @ ..] = fields {
+        let (&format, mut rest) = fields.split_first()?;
+        if format != FORMAT_OF_SHARDS {
+            let resume = match format {
+                FORMAT_OF_KEYS => None,
+                FORMAT_OF_SNAPSHOT => Some(resume::take(&mut rest)?),
+                _ => return None,
+            };
             return Some(Self {
-                counted: Some(Bytes::copy_from_slice(key)),
+                counted: Some(Bytes::copy_from_slice(rest)),
+                resume,
                 ..Self::default()
             });
         }
-        let mut rest = fields.strip_prefix(&[FORMAT_OF_SHARDS])?;
         let shard = u16::try_from(take(&mut rest)?).ok()?;
         let retried_since = Some(take(&mut rest)?).filter(|ms| *ms > 0).map(WallMs);
         let groups = take(&mut rest)?;
@@ -72,15 +80,22 @@ impl Continuation {
             up_to,
             retried_since,
             counted: None,
+            resume: None,
         })
     }
 
     /// Encodes it for a walk through `range`.
     #[must_use]
     pub fn format(&self, range: &KeyRange) -> String {
-        let mut bytes = match &self.counted {
-            Some(key) => [&[FORMAT_OF_KEYS], &**key].concat(),
-            None => self.fields_of_shards(),
+        let mut bytes = match (&self.counted, &self.resume) {
+            (Some(key), Some(resume)) => {
+                let mut bytes = vec![FORMAT_OF_SNAPSHOT];
+                resume::put(&mut bytes, resume);
+                bytes.extend_from_slice(key);
+                bytes
+            }
+            (Some(key), None) => [&[FORMAT_OF_KEYS], &**key].concat(),
+            (None, _) => self.fields_of_shards(),
         };
         bytes.extend(checksum(range, &bytes));
         URL_SAFE_NO_PAD.encode(bytes)
@@ -130,3 +145,4 @@ pub(crate) fn hash<const N: usize>(parts: &[&[u8]]) -> [u8; N] {
 
 const FORMAT_OF_SHARDS: u8 = 1;
 const FORMAT_OF_KEYS: u8 = 2;
+const FORMAT_OF_SNAPSHOT: u8 = 3;

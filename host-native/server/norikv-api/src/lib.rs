@@ -32,6 +32,7 @@ pub mod namespaces;
 pub mod path;
 mod range;
 pub mod removal;
+mod resume;
 mod retired_name;
 pub mod scan_cursor;
 mod status;

@@ -3,7 +3,8 @@
 //! A cursor has one of two forms:
 //!
 //! - A *token* is `nkc1.`, then unpadded base64url of the key and an 8-byte checksum. URL encoding
-//!   leaves it unchanged, so it does not matter whether a client encodes it.
+//!   leaves it unchanged, so it does not matter whether a client encodes it. If the scan has a snapshot,
+//!   its [`Resume`] precedes the key, and the checksum has another domain.
 //! - A *plain key* is percent-encoded exactly once.  A client sends it to start after a key of its choice.
 //!
 //! The checksum tells a token from a key that merely begins with the marker. A key can also be a
@@ -12,16 +13,30 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
-use norikv_protocol::Bounds;
+use norikv_protocol::{Bounds, Resume};
 
 use crate::continuation::hash;
-use crate::path;
+use crate::{path, resume};
 
 /// Formats `key` as a token.
 #[must_use]
 pub fn format(key: &[u8]) -> String {
-    let payload = URL_SAFE_NO_PAD.encode([key, &checksum(key)].concat());
-    format!("{MARKER}{payload}")
+    format_with_resume(key, None)
+}
+
+/// Formats `key` and the scan's snapshot, if it has one, as a token.
+#[must_use]
+pub fn format_with_resume(key: &[u8], resume: Option<&Resume>) -> String {
+    let mut bytes = Vec::new();
+    if let Some(resume) = resume {
+        resume::put(&mut bytes, resume);
+    }
+    bytes.extend_from_slice(key);
+    bytes.extend(match resume {
+        Some(_) => checksum_with_resume(&bytes),
+        None => checksum(&bytes),
+    });
+    format!("{MARKER}{}", URL_SAFE_NO_PAD.encode(bytes))
 }
 
 /// Formats `key` as a plain key, ready for a query string.
@@ -53,8 +68,8 @@ pub fn parse(encoded: &str, prefix: &[u8], bounds: &Bounds) -> Result<Bytes, Str
         .is_some_and(|from| from.starts_with(&decoded));
     let may_end_a_page =
         decoded.starts_with(prefix) && (bounds.contains(&decoded) || begins_lower_bound);
-    match verified_key(payload) {
-        Some(key) => Ok(key),
+    match verify(payload) {
+        Some((key, _resume)) => Ok(key),
         // Released clients send the last key of a page without escaping the marker.
         None if may_end_a_page => Ok(decoded),
         None => Err(
@@ -64,14 +79,36 @@ pub fn parse(encoded: &str, prefix: &[u8], bounds: &Bounds) -> Result<Bytes, Str
     }
 }
 
-fn verified_key(payload: &[u8]) -> Option<Bytes> {
+/// Returns the snapshot in `encoded`, a still percent-encoded cursor. Only a token can have one.
+#[must_use]
+pub fn resume(encoded: &str) -> Option<Resume> {
+    if encoded.starts_with(ESCAPED_MARKER) {
+        return None;
+    }
+    let decoded = path::decode(encoded).ok()?;
+    verify(decoded.strip_prefix(MARKER.as_bytes())?)?.1
+}
+
+fn verify(payload: &[u8]) -> Option<(Bytes, Option<Resume>)> {
     let bytes = URL_SAFE_NO_PAD.decode(payload).ok()?;
-    let (key, stated) = bytes.split_last_chunk()?;
-    (*stated == checksum(key)).then(|| Bytes::copy_from_slice(key))
+    let (mut fields, stated) = bytes.split_last_chunk()?;
+    let resume = if *stated == checksum(fields) {
+        None
+    } else if *stated == checksum_with_resume(fields) {
+        Some(resume::take(&mut fields)?)
+    } else {
+        return None;
+    };
+    Some((Bytes::copy_from_slice(fields), resume))
 }
 
 fn checksum(key: &[u8]) -> [u8; 8] {
     hash(&[key])
+}
+
+/// A key may begin with any bytes, so only the checksum can tell that a token has a [`Resume`].
+fn checksum_with_resume(fields: &[u8]) -> [u8; 8] {
+    hash(&[b"resume", fields])
 }
 
 const MARKER: &str = "nkc1.";
