@@ -10,7 +10,8 @@ const FILES: [&str; 4] = [
     "norikv/v1/keys.proto",
     "norikv/v1/txn.proto",
 ];
-/// The files whose messages were released as structs that cannot get another field.
+/// The files whose messages were released as exhaustive structs. A new field there breaks every literal
+/// that does not end in `..Default::default()`.
 const CLOSED: [&str; 2] = ["norikv/v1/kv.proto", "norikv/v1/cluster.proto"];
 
 fn main() -> Result<(), Box<dyn Error>> {

@@ -144,6 +144,7 @@ pub const fn status_code(kind: ErrorKind) -> i32 {
         ErrorKind::Overflow | ErrorKind::Compacted => OUT_OF_RANGE,
         ErrorKind::NotLeader | ErrorKind::NoLeader => UNAVAILABLE,
         ErrorKind::Overloaded | ErrorKind::NoSpace => RESOURCE_EXHAUSTED,
+        ErrorKind::SnapshotLost => ABORTED,
         ErrorKind::TimedOut => DEADLINE_EXCEEDED,
         ErrorKind::Unauthenticated => UNAUTHENTICATED,
         ErrorKind::Forbidden => PERMISSION_DENIED,
@@ -163,6 +164,7 @@ const NOT_FOUND: i32 = 5;
 const PERMISSION_DENIED: i32 = 7;
 const RESOURCE_EXHAUSTED: i32 = 8;
 const FAILED_PRECONDITION: i32 = 9;
+const ABORTED: i32 = 10;
 const OUT_OF_RANGE: i32 = 11;
 const INTERNAL: i32 = 13;
 const UNAVAILABLE: i32 = 14;

@@ -122,7 +122,7 @@ impl Caller {
                         | Call::Count(_)
                         | Call::DeleteRange(_)
                         | Call::Cut(_)
-                );
+                ) || matches!(call, Call::SnapshotScan(read) if read.keys.is_empty());
                 let asked = if is_range || key.is_empty() {
                     "so this request must stay within one such prefix".to_owned()
                 } else {

@@ -18,11 +18,11 @@ pub const LIMIT: u32 = 1_000;
 /// # Errors
 /// A message that lists the levels.
 pub fn consistency(word: Option<&str>) -> Result<Consistency, String> {
-    use Consistency::{Follower, Lease, Linearizable, StaleOk};
+    use Consistency::{Follower, Lease, Linearizable, PerGroup, StaleOk};
     let Some(word) = word else {
         return Ok(Linearizable);
     };
-    let levels = [Linearizable, Lease, Follower, StaleOk];
+    let levels = [Linearizable, PerGroup, Lease, Follower, StaleOk];
     let level = levels.into_iter().find(|level| level.word() == word);
     level.ok_or_else(|| {
         let known = levels.map(Consistency::word).join(", ");

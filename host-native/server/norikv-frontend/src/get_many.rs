@@ -3,14 +3,12 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::StreamExt;
-use futures::stream::FuturesUnordered;
-use norikv_protocol::request::Found;
-use norikv_protocol::{Call, Consistency, Execute, Failure, Get, StepAnswer, Txn, TxnStep};
+use norikv_protocol::{Consistency, Failure, StepAnswer, Txn};
 use norikv_types::ErrorKind;
 use tokio::time::Instant;
 
-use crate::Guarded;
+use crate::key_set::check_value_bytes;
+use crate::{Guarded, KeySetRead};
 
 /// A request for the values of 1 to 1,024 keys, which have at most 1 MiB together.
 #[derive(Debug)]
@@ -21,7 +19,7 @@ pub struct GetMany {
 }
 
 impl GetMany {
-    /// Reads each key by itself, so the values may be from different moments.
+    /// A linearizable get reads all keys at one point in time. Any other reads each key by itself.
     #[must_use]
     pub const fn new(keys: Vec<Bytes>, consistency: Consistency) -> Self {
         Self {
@@ -31,7 +29,7 @@ impl GetMany {
         }
     }
 
-    /// Sets whether one transaction reads all keys.
+    /// Sets whether the caller insists on one point in time, which rules out the other levels.
     #[must_use]
     pub const fn with_atomic(mut self, is_atomic: bool) -> Self {
         self.is_atomic = is_atomic;
@@ -45,18 +43,25 @@ impl GetMany {
     /// for an atomic read that is not linearizable.
     pub async fn read(self, node: &Guarded, timeout: Duration) -> Result<Vec<StepAnswer>, Failure> {
         self.check()?;
-        let txn = Txn::new(self.keys.iter().cloned().map(TxnStep::get).collect());
-        let execute = Execute::new(txn);
-        if !self.is_atomic {
-            // One forbidden key rejects the request before any key is read.
-            node.authorize(&Call::Execute(execute))?;
-            return self.read_each(node, Instant::now() + timeout).await;
-        }
-        let executed = node.request(execute, timeout).await?;
-        let results = executed.results.into_iter().zip(self.keys);
-        Ok(results
-            .map(|(result, key)| result.into_answer(&TxnStep::get(key), executed.version))
-            .collect())
+        let read = KeySetRead::new(node, self.keys.clone(), timeout)
+            .with_values(Txn::READ_BYTES_MAX)
+            .with_deadline(Instant::now() + timeout);
+        let items = match self.consistency {
+            Consistency::Linearizable => read.atomically(node.service.group_count().await?).await?,
+            consistency => read.key_by_key(consistency).await?,
+        };
+        let found = self.keys.iter().map(|key| items.get(key));
+        // A key may be named many times.
+        let lengths = found.clone().flatten().map(|item| item.value.len() as u64);
+        check_value_bytes(lengths.sum(), Txn::READ_BYTES_MAX)?;
+        let answers = found.map(|item| {
+            item.map_or(StepAnswer::Absent, |item| StepAnswer::Value {
+                value: item.value.clone(),
+                version: item.version,
+                expires_at: item.expires_at,
+            })
+        });
+        Ok(answers.collect())
     }
 
     fn check(&self) -> Result<(), Failure> {
@@ -74,69 +79,4 @@ impl GetMany {
         };
         Err(Failure::rejected(ErrorKind::Invalid, reason))
     }
-
-    async fn read_each(
-        self,
-        node: &Guarded,
-        deadline: Instant,
-    ) -> Result<Vec<StepAnswer>, Failure> {
-        let mut answers = vec![StepAnswer::Absent; self.keys.len()];
-        // Values that counted as answers would make the remaining gets wait for them, for good.
-        let charge = node.budget().map(|budget| budget.charge_request(0));
-        let (mut waiting, mut running) =
-            (self.keys.into_iter().enumerate(), FuturesUnordered::new());
-        let mut bytes = 0;
-        loop {
-            for (nth, key) in waiting.by_ref().take(RUNNING_MAX - running.len()) {
-                running.push(read_one(
-                    node,
-                    nth,
-                    Get::new(key, self.consistency),
-                    deadline,
-                ));
-            }
-            let (
-                nth,
-                Found {
-                    value,
-                    version,
-                    expires_at,
-                },
-            ) = match running.next().await.transpose()? {
-                None => return Ok(answers),
-                Some((_, None)) => continue,
-                Some((nth, Some(found))) => (nth, found),
-            };
-            bytes += value.len() as u64;
-            if bytes > Txn::READ_BYTES_MAX {
-                let reason = "the values total more than 1 MiB; get fewer keys per request";
-                return Err(Failure::rejected(ErrorKind::TooLarge, reason));
-            }
-            if let Some(charge) = &charge {
-                charge.add(value.len());
-            }
-            answers[nth] = StepAnswer::Value {
-                // The copy ends the charge that came with the response.
-                value: Bytes::copy_from_slice(&value),
-                version,
-                expires_at,
-            };
-        }
-    }
 }
-
-async fn read_one(
-    node: &Guarded,
-    nth: usize,
-    get: Get,
-    deadline: Instant,
-) -> Result<(usize, Option<Found>), Failure> {
-    let Some(left) = deadline.checked_duration_since(Instant::now()) else {
-        let reason = "the request timed out before every key was read";
-        return Err(Failure::rejected(ErrorKind::TimedOut, reason));
-    };
-    Ok((nth, node.request(get, left).await?))
-}
-
-/// The gets of one request in progress. Each reserves room for a whole value.
-const RUNNING_MAX: usize = 64;

@@ -15,6 +15,7 @@ mod get_many;
 pub mod grpc_timeout;
 mod guard;
 mod guarded;
+mod key_set;
 pub mod keys;
 mod namespaces;
 mod origin;
@@ -22,6 +23,7 @@ mod port;
 pub mod reply;
 mod responses;
 mod service;
+pub mod snapshots;
 pub mod transactions;
 mod walk;
 mod watch;
@@ -35,6 +37,7 @@ pub use connections::{
 };
 pub use get_many::GetMany;
 pub use guarded::Guarded;
+pub use key_set::KeySetRead;
 pub use namespaces::{CheckedChannel, Login, NamespaceClient, NamespaceRates};
 pub use port::{Api, Arrival, DirectApi, ErrorFormat, FileRejection, Port};
 

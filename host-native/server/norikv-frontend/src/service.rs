@@ -9,7 +9,7 @@
 
 use std::fmt;
 use std::ops::Deref;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -104,9 +104,14 @@ pub trait NodeInfo: Send + Sync + 'static {
 
 /// A node with all its rights. Clones share it. A client gets a [`Guarded`](crate::Guarded) instead.
 #[derive(Clone)]
-pub struct ServiceHandle(Arc<dyn Node>);
+pub struct ServiceHandle(Arc<Shared>);
 
-/// Both halves behind one pointer, so that a request changes one reference count.
+/// Everything is behind one pointer, so that a request changes one reference count.
+struct Shared {
+    node: Arc<dyn Node>,
+    group_count: OnceLock<usize>,
+}
+
 trait Node: Service + NodeInfo {}
 
 /// See [`NodeInfo::statistics`].
@@ -126,13 +131,30 @@ impl ServiceHandle {
     /// The handle of `node`.
     #[must_use]
     pub fn new(node: Arc<impl Service + NodeInfo>) -> Self {
-        Self(node)
+        Self(Arc::new(Shared {
+            node,
+            group_count: OnceLock::new(),
+        }))
     }
 
     /// What the node tells about itself.
     #[must_use]
     pub fn info(&self) -> &dyn NodeInfo {
-        &*self.0
+        &*self.0.node
+    }
+
+    /// The number of groups. It never changes, so only the first request pays for the node's status.
+    pub(crate) async fn group_count(&self) -> Result<usize, Failure> {
+        if let Some(count) = self.0.group_count.get() {
+            return Ok(*count);
+        }
+        let Some(status) = self.info().status().await else {
+            return Err(Failure::rejected(
+                ErrorKind::NoLeader,
+                "the node has stopped",
+            ));
+        };
+        Ok(*self.0.group_count.get_or_init(|| status.groups.len()))
     }
 
     /// Executes a request that belongs to no tenant and no connection.
@@ -159,7 +181,7 @@ impl Deref for ServiceHandle {
     type Target = dyn Service;
 
     fn deref(&self) -> &dyn Service {
-        &*self.0
+        &*self.0.node
     }
 }
 

@@ -2,7 +2,8 @@
 //!
 //! A request runs steps until the range ends, or fails. If the caller asks for
 //! [steps](RangeWalk::in_steps), it also stops when it has used its share of keys, steps or time. Then
-//! it returns a continuation, with which any node goes on. The node keeps no state in between.
+//! it returns a continuation, with which any node goes on. Between requests, the nodes keep only the
+//! snapshot of a count.
 //!
 //! **Invariant: a request has one step in flight**, so other clients wait for one step at most.
 
@@ -13,7 +14,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use norikv_api::{Continuation, KeyRange};
-use norikv_protocol::{Consistency, Failure, Page, Scan, Walk};
+use norikv_protocol::{Consistency, Continuity, Failure, Scan, Walk};
 use norikv_types::ErrorKind;
 use tokio::time::{Instant, sleep};
 
@@ -27,6 +28,8 @@ pub struct RangeWalk {
     continuation: Option<String>,
     /// Whether the caller expects a continuation.
     may_stop_early: bool,
+    /// Whether a count fails if the snapshot of its continuation is lost.
+    is_strict: bool,
     started: Instant,
     timeout: Duration,
 }
@@ -47,6 +50,8 @@ pub struct Progress {
     pub exact: bool,
     /// Where the next request goes on; `None` at the end of the range.
     pub continuation: Option<String>,
+    /// The state that a count read, in relation to the previous request.
+    pub continuity: Continuity,
 }
 
 impl RangeWalk {
@@ -57,6 +62,7 @@ impl RangeWalk {
             range,
             continuation: None,
             may_stop_early: false,
+            is_strict: false,
             started: Instant::now(),
             timeout,
         }
@@ -68,6 +74,13 @@ impl RangeWalk {
     pub fn in_steps(mut self, continuation: Option<String>) -> Self {
         self.may_stop_early = true;
         self.continuation = continuation.filter(|text| !text.is_empty());
+        self
+    }
+
+    /// Sets whether a count fails with `snapshot_lost` rather than continue on a new snapshot.
+    #[must_use]
+    pub const fn strict(mut self, is_strict: bool) -> Self {
+        self.is_strict = is_strict;
         self
     }
 
@@ -83,25 +96,13 @@ impl RangeWalk {
             .ok_or_else(|| Failure::rejected(ErrorKind::Invalid, reason))
     }
 
-    /// Lists the first keys of the range. A scan asks all groups at once, so a small range does not
-    /// cost a round trip for each.
-    async fn probe(&self, node: &Guarded, consistency: Consistency) -> Result<Page, Failure> {
-        self.list(node, consistency, None, PROBED_KEYS_MAX).await
-    }
-
-    /// Lists up to `limit` keys of the range that are above `after`.
-    async fn list(
-        &self,
-        node: &Guarded,
-        consistency: Consistency,
-        after: Option<Bytes>,
-        limit: u32,
-    ) -> Result<Page, Failure> {
+    /// The scan of up to `limit` keys of the range that are above `after`.
+    fn scan(&self, consistency: Consistency, after: Option<Bytes>, limit: u32) -> Scan {
         let mut scan = Scan::new(self.range.prefix.clone(), limit, consistency);
         scan.after = after;
         scan.listing.bounds = self.range.bounds.clone();
         scan.listing.keys_only = true;
-        node.request(scan, self.remaining()).await
+        scan
     }
 
     fn step(&self, at: &Continuation) -> Walk {
@@ -152,6 +153,7 @@ impl Progress {
             keys,
             exact: true,
             continuation: None,
+            continuity: Continuity::PerGroup,
         }
     }
 }

@@ -34,11 +34,13 @@ impl Keys for GrpcService {
             request.in_steps,
             request.continuation,
             &metadata,
-        )?;
+        )?
+        .strict(request.one_snapshot);
         let progress = walk.count(&self.node(&extensions), consistency).await;
         let progress = progress.map_err(|failure| status(&failure))?;
         let mut response = CountResponse::default();
         response.count = progress.keys;
+        response.snapshot = progress.continuity.word().to_owned();
         response.continuation = progress.continuation.unwrap_or_default();
         Ok(Response::new(response))
     }
@@ -66,12 +68,16 @@ impl Keys for GrpcService {
             request.prepare,
             request.continuation,
             &metadata,
-        )?;
+        )?
+        .strict(request.one_snapshot);
         let progress = walk.delete(&self.node(&extensions), deletion).await;
         let progress = progress.map_err(|failure| status(&failure))?;
         let mut response = DeleteRangeResponse::default();
         response.deleted = progress.keys;
         response.exact = progress.exact;
+        if request.dry_run {
+            response.snapshot = progress.continuity.word().to_owned();
+        }
         response.continuation = progress.continuation.unwrap_or_default();
         Ok(Response::new(response))
     }

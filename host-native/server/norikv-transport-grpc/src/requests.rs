@@ -7,14 +7,15 @@ use std::time::Duration;
 
 use norikv_api::batch::Write;
 use norikv_api::{KeyRange, check_deletion_start, cursor, expected_version};
-use norikv_frontend::{Batch, Guarded, defaults};
+use norikv_frontend::{Batch, Guarded, defaults, snapshots};
 use norikv_protocol::request::Request;
 use norikv_protocol::{
     Check, Compare, Consistency, Delete, Execute, Expect, Expiry, Failure, Get, Idempotency,
-    Increment, Put, Scan, Step, Transaction,
+    Increment, Put, Scan, SnapshotScan, Step, Transaction,
 };
 use norikv_types::{ErrorKind, Version, WallMs};
 
+use crate::sizes;
 use crate::v1::{
     self, DeleteRequest, GetRequest, IncrementRequest, PutRequest, ScanRequest, TransactRequest,
 };
@@ -122,32 +123,37 @@ pub(crate) fn batch(request: v1::BatchRequest, timeout: Duration) -> Result<Batc
     Ok(Batch::new(writes, idempotency, timeout))
 }
 
-pub(crate) fn scan(request: ScanRequest) -> Result<Scan, String> {
+pub(crate) fn scan(request: ScanRequest) -> Result<SnapshotScan, String> {
     let limit = match request.limit {
         0 => defaults::LIMIT,
         limit => limit,
     };
-    Ok(
-        Scan::new(request.prefix, limit, consistency(&request.consistency)?)
-            .with_after(Some(request.after).filter(|key| !key.is_empty()))
-            .with_cursor(cursor::parse(&request.cursor)?),
-    )
+    let consistency = consistency(&request.consistency)?;
+    let (positions, resume) = cursor::parse_with_resume(&request.cursor)?;
+    let scan = Scan::new(request.prefix, limit, consistency)
+        .with_after(Some(request.after).filter(|key| !key.is_empty()))
+        .with_cursor(positions);
+    let mut read = snapshots::page_request(scan, resume, request.one_snapshot);
+    read.bytes_max = Some(sizes::PAGE_BYTES_MAX as u64);
+    Ok(read)
 }
 
-pub(crate) fn list(request: v1::ListRequest) -> Result<Scan, String> {
+pub(crate) fn list(request: v1::ListRequest) -> Result<SnapshotScan, String> {
     let range = range(request.range)?;
-    let mut scan = scan(ScanRequest {
+    let mut read = scan(ScanRequest {
         prefix: range.prefix,
         after: request.after,
         limit: request.limit,
         consistency: request.consistency,
         cursor: request.cursor,
+        one_snapshot: request.one_snapshot,
     })?;
+    let scan = &mut read.scan;
     scan.listing.bounds = range.bounds;
     scan.listing.reverse = request.reverse;
     scan.listing.keys_only = request.keys_only;
     scan.listing.delimiter = Some(request.delimiter).filter(|bytes| !bytes.is_empty());
-    Ok(scan)
+    Ok(read)
 }
 
 pub(crate) fn range(range: Option<v1::KeyRange>) -> Result<KeyRange, String> {

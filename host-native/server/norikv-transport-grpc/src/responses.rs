@@ -4,11 +4,10 @@ use std::collections::HashMap;
 
 use norikv_api::cursor;
 use norikv_protocol::request::{Found, Sum};
-use norikv_protocol::{Delete, Get, Increment, Page, Put, Scan, StepAnswer};
+use norikv_protocol::{Delete, Get, Increment, Put, SnapshotPage, SnapshotScan, StepAnswer};
 use norikv_types::Version;
 
 use crate::requests::{self, UnaryRequest};
-use crate::sizes;
 use crate::v1::{
     self, DeleteRequest, DeleteResponse, GetRequest, GetResponse, IncrementRequest,
     IncrementResponse, PutRequest, PutResponse, ScanRequest, ScanResponse,
@@ -88,31 +87,33 @@ impl UnaryRequest for IncrementRequest {
 }
 
 impl UnaryRequest for ScanRequest {
-    type Call = Scan;
+    type Call = SnapshotScan;
     type Response = ScanResponse;
 
-    fn parse(self) -> Result<Scan, String> {
+    fn parse(self) -> Result<SnapshotScan, String> {
         requests::scan(self)
     }
 
-    fn response(page: Page) -> ScanResponse {
-        sizes::fit_page(ScanResponse {
+    fn response(response: SnapshotPage) -> ScanResponse {
+        let page = response.page;
+        ScanResponse {
             items: page.items.into_iter().map(v1::Item::from).collect(),
             more: page.more,
-            cursor: cursor::format(&page.cursor),
-        })
+            cursor: cursor::format_with_resume(&page.cursor, response.resume.as_ref()),
+            snapshot: response.continuity.word().to_owned(),
+        }
     }
 }
 
 impl UnaryRequest for v1::ListRequest {
-    type Call = Scan;
+    type Call = SnapshotScan;
     type Response = ScanResponse;
 
-    fn parse(self) -> Result<Scan, String> {
+    fn parse(self) -> Result<SnapshotScan, String> {
         requests::list(self)
     }
 
-    fn response(page: Page) -> ScanResponse {
-        ScanRequest::response(page)
+    fn response(response: SnapshotPage) -> ScanResponse {
+        ScanRequest::response(response)
     }
 }

@@ -4,23 +4,6 @@
 //! and the events of one more transaction, which has 2 MiB.
 
 use norikv_api::ErrorBody;
-use prost::Message;
-
-use crate::v1::ScanResponse;
-
-/// Ends a page before the first item that does not fit. Its cursor holds for any part of the page.
-pub(crate) fn fit_page(mut page: ScanResponse) -> ScanResponse {
-    let mut bytes = ENVELOPE_BYTES + page.cursor.len();
-    let fitting = page.items.iter().take_while(|item| {
-        let len = item.encoded_len();
-        bytes += 1 + prost::length_delimiter_len(len) + len;
-        bytes <= MESSAGE_BYTES_MAX
-    });
-    let fitting = fitting.count().max(1);
-    page.more |= fitting < page.items.len();
-    page.items.truncate(fitting);
-    page
-}
 
 /// Shortens an error's message, which may quote any amount of the request.
 pub(crate) fn fit_error(mut error: ErrorBody) -> ErrorBody {
@@ -40,7 +23,15 @@ pub(crate) fn fit_text(text: String) -> String {
 
 /// The limit of a message in either direction.
 pub(crate) const MESSAGE_BYTES_MAX: usize = 4 << 20;
-/// Covers the other fields of a page, and the `Outcome` around it on a stream.
-const ENVELOPE_BYTES: usize = 64;
+/// The limit for the keys and values of a page. The node must end the page itself, since the cursor
+/// may hold a hash of its items.
+pub(crate) const PAGE_BYTES_MAX: usize =
+    MESSAGE_BYTES_MAX - PAGE_ITEMS_MAX * ITEM_BYTES - ENVELOPE_BYTES;
+/// The node's limit.
+const PAGE_ITEMS_MAX: usize = 10_000;
+/// Covers an item's version and expiry, and the tags and lengths of its fields.
+const ITEM_BYTES: usize = 48;
+/// Covers the cursor of 1,024 groups, the other fields of a page, and the `Outcome` around it on a stream.
+const ENVELOPE_BYTES: usize = 20 << 10;
 /// Each of the 4,096 results of a batch has 1 KiB, for this text and the error's other fields.
 const TEXT_BYTES_MAX: usize = 640;

@@ -21,6 +21,7 @@ mod ranges;
 mod reply;
 mod request;
 mod routes;
+mod snapshot;
 mod status;
 mod tokens;
 mod transactions;

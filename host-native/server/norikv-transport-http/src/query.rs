@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use norikv_api::{KeyRange, check_deletion_start, cursor, cut, path, scan_cursor, ttl};
 use norikv_frontend::defaults::{self, LIMIT, TIMEOUT, TIMEOUT_MS_MAX};
-use norikv_protocol::{Consistency, Cut, Expiry, Listing, Turn};
+use norikv_protocol::{Consistency, Cut, Expiry, Listing, Resume, Turn};
 use norikv_types::{GroupId, LogIndex, WallMs};
 
 /// The query parameters of all request types. Each may occur at most once.
@@ -221,6 +221,16 @@ impl Query {
             &self.range()?.bounds,
         )?;
         Ok(Some(key).filter(|key| !key.is_empty()))
+    }
+
+    /// The snapshot that the previous page's token names.
+    pub(crate) fn resume(&self) -> Option<Resume> {
+        scan_cursor::resume(self.cursor.as_deref()?)
+    }
+
+    /// Whether there is a cursor; an empty one counts as absent.
+    pub(crate) fn has_cursor(&self) -> bool {
+        self.cursor.as_ref().is_some_and(|text| !text.is_empty())
     }
 
     /// The start position of a watch. If it is empty, the watch starts at the current position.

@@ -6,9 +6,11 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::http::header::ACCEPT;
 use axum::http::{HeaderMap, Response, StatusCode, Uri};
-use norikv_api::{CURSOR_IN_BODY, KeyBody, KeyCountBody, NDJSON, RangeDeletedBody, items};
-use norikv_frontend::{Deletion, Guarded, RangeWalk};
-use norikv_protocol::{Consistency, Item, Scan};
+use norikv_api::{
+    CURSOR_IN_BODY, KeyBody, KeyCountBody, NDJSON, ONE_SNAPSHOT, RangeDeletedBody, items,
+};
+use norikv_frontend::{Deletion, Guarded, RangeWalk, snapshots};
+use norikv_protocol::{Consistency, Item, Scan, SnapshotScan};
 
 use crate::query::Query;
 use crate::request::{Rejected, idempotency, invalid};
@@ -16,31 +18,33 @@ use crate::{preconditions, reply, unused_body};
 
 /// `GET /kv`.
 pub(crate) async fn scan(service: Guarded, headers: HeaderMap, uri: Uri) -> Response<Body> {
-    let (scan, timeout) = match parse_scan(&uri) {
+    let (read, timeout) = match parse_scan(&uri, &headers) {
         Ok(parsed) => parsed,
         Err(error) => return *invalid(error),
     };
-    let (prefix, listing) = (scan.prefix.clone(), scan.listing.clone());
+    let (prefix, listing) = (read.scan.prefix.clone(), read.scan.listing.clone());
     let wants_binary = (headers.get(ACCEPT)).is_some_and(|accept| accept == items::MEDIA_TYPE);
-    let page = match service.request(scan, timeout).await {
-        Ok(page) => page,
+    let response = match service.request(read, timeout).await {
+        Ok(response) => response,
         Err(failure) => return reply::of_failure(&failure),
     };
+    let page = &response.page;
     let (media_type, body) = if !listing.has_values() {
         let line = |item: &Item| KeyBody::of(item, listing.folder(&prefix, &item.key).is_some());
-        (NDJSON, reply::lines(&page, line))
+        (NDJSON, reply::lines(page, line))
     } else if wants_binary {
         (items::MEDIA_TYPE, items::encode(&page.items))
     } else {
         (NDJSON, items::encode_lines(&page.items))
     };
-    let prefers_body = (headers.get_all("prefer").iter())
-        .flat_map(|list| list.to_str().unwrap_or_default().split(','))
-        .any(|preference| preference.trim().eq_ignore_ascii_case(CURSOR_IN_BODY));
-    reply::of_page(&page, (media_type, body), prefers_body)
+    reply::of_page(
+        &response,
+        (media_type, body),
+        prefers(&headers, CURSOR_IN_BODY),
+    )
 }
 
-fn parse_scan(uri: &Uri) -> Result<(Scan, Duration), String> {
+fn parse_scan(uri: &Uri, headers: &HeaderMap) -> Result<(SnapshotScan, Duration), String> {
     let query = parse(
         uri,
         &[
@@ -57,27 +61,28 @@ fn parse_scan(uri: &Uri) -> Result<(Scan, Duration), String> {
         .with_after(query.cursor()?)
         .with_cursor(query.scan_cursor()?)
         .with_listing(query.listing()?);
-    Ok((scan, query.timeout()))
+    let read = snapshots::page_request(scan, query.resume(), prefers(headers, ONE_SNAPSHOT));
+    Ok((read, query.timeout()))
 }
 
 /// `GET /count`.
-pub(crate) async fn count(service: Guarded, uri: Uri) -> Response<Body> {
-    let (walk, consistency) = match parse_count(&uri) {
+pub(crate) async fn count(service: Guarded, headers: HeaderMap, uri: Uri) -> Response<Body> {
+    let (walk, consistency) = match parse_count(&uri, &headers) {
         Ok(parsed) => parsed,
         Err(error) => return *invalid(error),
     };
     match walk.count(&service, consistency).await {
-        Ok(done) => reply::json(
-            StatusCode::OK,
-            &KeyCountBody::new(done.keys, done.continuation),
-        ),
+        Ok(done) => {
+            let body = KeyCountBody::new(done.keys, done.continuation);
+            reply::with_continuity(reply::json(StatusCode::OK, &body), done.continuity)
+        }
         Err(failure) => reply::of_failure(&failure),
     }
 }
 
-fn parse_count(uri: &Uri) -> Result<(RangeWalk, Consistency), String> {
+fn parse_count(uri: &Uri, headers: &HeaderMap) -> Result<(RangeWalk, Consistency), String> {
     let query = parse(uri, &["continuation", "consistency"])?;
-    Ok((walk(&query)?, query.consistency()?))
+    Ok((walk(&query, headers)?, query.consistency()?))
 }
 
 /// `DELETE /kv`.
@@ -86,12 +91,17 @@ pub(crate) async fn delete(service: Guarded, request: Request) -> Response<Body>
         Ok(parsed) => parsed,
         Err(rejected) => return *rejected,
     };
-    match walk.delete(&service, deletion).await {
-        Ok(done) => reply::json(
-            StatusCode::OK,
-            &RangeDeletedBody::new(done.keys, done.exact, done.continuation),
-        ),
-        Err(failure) => reply::of_failure(&failure),
+    let is_dry_run = deletion.dry_run;
+    let done = match walk.delete(&service, deletion).await {
+        Ok(done) => done,
+        Err(failure) => return reply::of_failure(&failure),
+    };
+    let body = RangeDeletedBody::new(done.keys, done.exact, done.continuation);
+    let response = reply::json(StatusCode::OK, &body);
+    if is_dry_run {
+        reply::with_continuity(response, done.continuity)
+    } else {
+        response
     }
 }
 
@@ -109,7 +119,7 @@ async fn parse_deletion(request: Request) -> Result<(RangeWalk, Deletion), Rejec
         prepare: query.flag("prepare"),
         idempotency: idempotency(&head.headers)?,
     };
-    let walk = walk(&query).map_err(invalid)?;
+    let walk = walk(&query, &head.headers).map_err(invalid)?;
     if !deletion.all && !deletion.dry_run {
         query.check_deletion_start().map_err(invalid)?;
     }
@@ -125,8 +135,15 @@ fn with_range<'a>(own: &[&'a str]) -> Vec<&'a str> {
     [&["prefix", "from", "to"], own, &["timeout_ms"]].concat()
 }
 
-fn walk(query: &Query) -> Result<RangeWalk, String> {
-    let walk = RangeWalk::new(query.range()?, query.timeout());
+fn prefers(headers: &HeaderMap, preference: &str) -> bool {
+    (headers.get_all("prefer").iter())
+        .flat_map(|list| list.to_str().unwrap_or_default().split(','))
+        .any(|listed| listed.trim().eq_ignore_ascii_case(preference))
+}
+
+fn walk(query: &Query, headers: &HeaderMap) -> Result<RangeWalk, String> {
+    let walk =
+        RangeWalk::new(query.range()?, query.timeout()).strict(prefers(headers, ONE_SNAPSHOT));
     Ok(if query.asks_for_steps() {
         walk.in_steps(query.continuation())
     } else {

@@ -6,10 +6,12 @@ use axum::body::Body;
 use axum::http::header::{CONTENT_TYPE, ETAG, VARY, X_CONTENT_TYPE_OPTIONS};
 use axum::http::{HeaderValue, Response, StatusCode};
 use bytes::Bytes;
-use norikv_api::{CURSOR, ErrorBody, WATCH_CURSOR, WatchLine, WrittenBody, cursor, scan_cursor};
+use norikv_api::{
+    CURSOR, ErrorBody, SNAPSHOT, WATCH_CURSOR, WatchLine, WrittenBody, cursor, scan_cursor,
+};
 use norikv_frontend::Charged;
 pub(crate) use norikv_frontend::reply::{json, of_error, rejected, with_status};
-use norikv_protocol::{Failure, Item, Page};
+use norikv_protocol::{Continuity, Failure, Item, Page, SnapshotPage};
 use norikv_types::{ErrorKind, Version};
 use serde::Serialize;
 
@@ -74,7 +76,11 @@ pub(crate) fn lines<L: Serialize>(page: &Page, encode: impl Fn(&Item) -> L) -> V
 
 /// The response with a page of a scan, whose items are encoded in `body`.
 pub(crate) fn of_page(
-    page: &Page,
+    SnapshotPage {
+        page,
+        resume,
+        continuity,
+    }: &SnapshotPage,
     (media_type, mut body): (&'static str, Vec<u8>),
     is_cursor_in_body: bool,
 ) -> Response<Body> {
@@ -90,15 +96,25 @@ pub(crate) fn of_page(
     let headers = response.headers_mut();
     headers.insert(CONTENT_TYPE, HeaderValue::from_static(media_type));
     headers.insert(VARY, HeaderValue::from_static("accept"));
-    headers.append(VARY, HeaderValue::from_static("prefer"));
     let next = page.items.last().filter(|_| page.more);
-    let next = next.map(|item| scan_cursor::format(&item.key));
+    let next = next.map(|item| scan_cursor::format_with_resume(&item.key, resume.as_ref()));
     if let Some(Ok(cursor)) = next.map(HeaderValue::try_from) {
         headers.insert(CURSOR, cursor);
     }
     if !is_cursor_in_body && let Ok(cursor) = HeaderValue::try_from(cursor) {
         headers.insert(WATCH_CURSOR, cursor);
     }
+    with_continuity(response, *continuity)
+}
+
+/// Says which state a page or a count shows. `Prefer` can change that.
+pub(crate) fn with_continuity(
+    mut response: Response<Body>,
+    continuity: Continuity,
+) -> Response<Body> {
+    let headers = response.headers_mut();
+    headers.insert(SNAPSHOT, HeaderValue::from_static(continuity.word()));
+    headers.append(VARY, HeaderValue::from_static("prefer"));
     response
 }
 

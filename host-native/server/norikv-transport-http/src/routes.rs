@@ -15,7 +15,7 @@ use crate::transactions::{increment, transact};
 use crate::watch::watch;
 use crate::{
     admin, batch, branches, client_cas, cut, get_many, health, keys, long_query, namespaces,
-    openapi, ranges, reply, status, tokens, ttl, turn,
+    openapi, ranges, reply, snapshot, status, tokens, ttl, turn,
 };
 
 /// The HTTP API, for a [`Port`](norikv_frontend::Port).
@@ -42,6 +42,7 @@ impl Api for Http {
             .route("/kv/", one_key.clone())
             .route("/kv/{*key}", one_key)
             .route("/count", get(ranges::count))
+            .route("/snapshot", put(snapshot::lease).delete(snapshot::lease))
             .route("/ttl/", expiry.clone())
             .route("/ttl/{*key}", expiry)
             .route("/incr/", post(increment))
@@ -101,7 +102,7 @@ impl Api for Http {
             "kv" | "ttl" | "count" if method.is_safe() => Some(RequestKind::Read),
             // A long query, which may be a scan or a deletion.
             "kv" if method == Method::POST => None,
-            "get" => Some(RequestKind::Read),
+            "get" | "snapshot" => Some(RequestKind::Read),
             "kv" | "ttl" | "incr" | "txn" => Some(RequestKind::Write),
             "batch" => Some(RequestKind::Batch),
             _ => None,
@@ -159,7 +160,7 @@ async fn serve_direct(service: Guarded, request: Request) -> Response<Body> {
 async fn unknown_path(uri: Uri) -> Response<Body> {
     let path = uri.path();
     let message = format!(
-        "{path} is not a known path; the console is at /ui, and the API at /kv, /count, /ttl, /incr, /turn, /get, /txn, /batch, /watch, /cut, /meta/cluster, /meta/namespaces, /meta/token, /admin/map, /livez, /readyz, /metrics, /openapi.json"
+        "{path} is not a known path; the console is at /ui, and the API at /kv, /count, /snapshot, /ttl, /incr, /turn, /get, /txn, /batch, /watch, /cut, /meta/cluster, /meta/namespaces, /meta/token, /admin/map, /livez, /readyz, /metrics, /openapi.json"
     );
     reply::with_status(
         reply::rejected(ErrorKind::Invalid, message),

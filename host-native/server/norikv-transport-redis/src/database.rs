@@ -7,17 +7,12 @@ use norikv_protocol::Consistency;
 use crate::calls::COMMAND_TIMEOUT;
 use crate::reply::Reply;
 
-/// Counts all keys.
+/// Counts all keys of one snapshot.
 pub(crate) async fn count(node: &Guarded) -> Result<Reply, Reply> {
-    let (mut keys, mut next) = (0, None);
-    loop {
-        let progress = walk(next).count(node, Consistency::Linearizable).await?;
-        keys += progress.keys;
-        next = progress.continuation;
-        if next.is_none() {
-            return Ok(Reply::count(keys));
-        }
-    }
+    let walk = RangeWalk::new(KeyRange::default(), COMMAND_TIMEOUT);
+    // Boxed, so that the future of every connection does not have this size.
+    let progress = Box::pin(walk.count(node, Consistency::Linearizable)).await?;
+    Ok(Reply::count(progress.keys))
 }
 
 /// Removes all keys. A key that is written meanwhile may stay.

@@ -2,16 +2,13 @@
 //!
 //! **Invariant: a command that writes is one call, so it changes all of its keys or none.**
 
-use futures::future::try_join_all;
-use norikv_frontend::Guarded;
+use norikv_frontend::{Guarded, KeySetRead};
 use norikv_protocol::{Action, Failure, Increment, Put, StepResult, Txn, TxnStep};
 
-use crate::calls::{
-    self, COMMAND_TIMEOUT, CONCURRENCY_MAX, KEY_BYTES_MAX, REPLY_BYTES_MAX, VALUE_BYTES_MAX,
-};
-use crate::data::{Aggregate, Data, Format};
+use crate::calls::{self, COMMAND_TIMEOUT, KEY_BYTES_MAX, REPLY_BYTES_MAX, VALUE_BYTES_MAX};
+use crate::data::{Data, Format};
+use crate::optimistic;
 use crate::reply::Reply;
-use crate::{exists, mget, optimistic};
 
 /// Executes a command outside a transaction.
 pub(crate) async fn run(node: &Guarded, groups: u32, data: &Data) -> Result<Reply, Reply> {
@@ -88,40 +85,30 @@ async fn write_keys(node: &Guarded, data: &Data) -> Result<Vec<Reply>, Reply> {
     )?)
 }
 
-/// Reads several keys: atomically, or individually if they are too many or too large.
+/// Reads the keys of an `MGET`, `EXISTS` or `TOUCH` at one point in time.
 async fn read_keys(node: &Guarded, groups: u32, data: &Data) -> Result<Vec<Reply>, Reply> {
     check_sizes(&data.txn)?;
-    if data.format == Format::Exists
-        && let Some(replies) = exists::read(node, &data.txn.then).await?
-    {
-        return Ok(replies);
+    let has_values = data.format == Format::Value;
+    let mut read = KeySetRead::new(node, data.txn.keys().cloned().collect(), COMMAND_TIMEOUT);
+    if has_values {
+        read = read.with_values(REPLY_BYTES_MAX as u64);
     }
-    if data.aggregate == Aggregate::Each {
-        match Box::pin(mget::read(node, groups, &data.txn)).await? {
-            mget::Outcome::Atomic(replies) => return Ok(replies),
-            mget::Outcome::TooLarge => return read_each(node, data).await,
-            mget::Outcome::Conflict => {}
-        }
+    // Boxed, so that the future of every command does not have this size.
+    let items = match Box::pin(read.atomically(groups as usize)).await {
+        Err(failure) if calls::is_too_large(&failure) => return Err(calls::too_long().into()),
+        items => items?,
+    };
+    let found = data.txn.then.iter().map(|step| items.get(&step.key));
+    if !has_values {
+        return Ok(found
+            .map(|item| Reply::Integer(item.is_some().into()))
+            .collect());
     }
-    if data.txn.then.len() <= Txn::STEPS_MAX {
-        match calls::execute(node, &data.txn).await {
-            Err(failure) if calls::is_too_large(&failure) => {}
-            decided => return Ok(replies(node, decided?, data.format)?),
-        }
-    }
-    read_each(node, data).await
-}
-
-async fn read_each(node: &Guarded, data: &Data) -> Result<Vec<Reply>, Reply> {
-    let (mut replies, mut size) = (Vec::new(), 0);
-    for steps in data.txn.then.chunks(CONCURRENCY_MAX) {
-        let reads = steps.iter().map(|step| run_step(node, step, data.format));
-        let more = try_join_all(reads).await?;
-        size += more.iter().map(Reply::size).sum::<usize>();
-        if size > REPLY_BYTES_MAX {
-            return Err(calls::too_long().into());
-        }
-        replies.extend(more);
+    let values = found.map(|item| item.map_or(Reply::Null, |item| Reply::Bulk(item.value.clone())));
+    let replies = Vec::from_iter(values);
+    // A key may be named many times.
+    if replies.iter().map(Reply::size).sum::<usize>() > REPLY_BYTES_MAX {
+        return Err(calls::too_long().into());
     }
     Ok(replies)
 }
@@ -160,5 +147,7 @@ fn replies(
     Ok(replies.collect())
 }
 
+#[cfg(test)]
+mod read_tests;
 #[cfg(test)]
 mod tests;

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use futures::future::join_all;
-use norikv_frontend::Guarded;
+use norikv_frontend::{Guarded, KeySetRead};
 use norikv_protocol::{Call, Execute, Failure, GetGroup, StepResult, Txn};
 use norikv_types::{Applied, ErrorKind, ShardId};
 
@@ -26,7 +26,7 @@ use crate::command::Command;
 use crate::data::Data;
 use crate::reply::Reply;
 use crate::view::View;
-use crate::{calls, execution, mget, optimistic, transaction};
+use crate::{calls, execution, optimistic, transaction};
 
 /// The commands of a run whose replies have not been sent.
 #[derive(Debug, Default)]
@@ -198,7 +198,9 @@ async fn execute_atomically(
         return optimistic::run(node, txn).await;
     }
     // After a conflict, a transaction would make the writers of a busy key wait for this reader.
-    let mget::Outcome::Atomic(items) = mget::read_items(node, groups, txn).await? else {
+    let read = KeySetRead::new(node, txn.keys().cloned().collect(), calls::COMMAND_TIMEOUT);
+    let read = read.with_values(Txn::READ_BYTES_MAX);
+    let Some(items) = read.optimistically(groups as usize).await? else {
         return Ok(None);
     };
     let mut view = View::new(node.cluster_time());

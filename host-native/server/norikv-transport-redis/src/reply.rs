@@ -159,6 +159,7 @@ impl From<Failure> for Reply {
             ErrorKind::NotLeader
             | ErrorKind::NoLeader
             | ErrorKind::Overloaded
+            | ErrorKind::SnapshotLost
             | ErrorKind::TimedOut => "TRYAGAIN",
             _ => "ERR",
         };

@@ -3,12 +3,15 @@
 //! **Invariant: a cursor is a shard number, and all keys of lower shards have already been
 //! returned.** Any node can therefore resume from a cursor. A key that exists throughout the scan
 //! is returned exactly once.
+//!
+//! `KEYS` has no cursor, and lists one snapshot.
 
 use bytes::Bytes;
+use norikv_frontend::snapshots::{Restarts, SnapshotPages};
 use norikv_frontend::{Budget, Guarded};
 use norikv_placement::{SHARD_COUNT, shard_of};
-use norikv_protocol::{Consistency, Failure, ScanShards};
-use norikv_types::ShardId;
+use norikv_protocol::{Consistency, Failure, Scan, ScanShards, SnapshotScan};
+use norikv_types::{ErrorKind, ShardId};
 
 use crate::calls::{COMMAND_TIMEOUT, REPLY_BYTES_MAX, shards_per_group};
 use crate::command::Page;
@@ -110,16 +113,35 @@ pub(crate) async fn page(
 /// The response to `KEYS`.
 pub(crate) async fn keys(
     node: &Guarded,
-    groups: u32,
     pattern: &Bytes,
     budget: Option<&Budget>,
 ) -> Result<Reply, Reply> {
     check(pattern)?;
-    let mut walk = walk(node, groups, pattern, 0, PAGE_MAX);
-    let (pattern, mut keys, mut size) = (Pattern::new(pattern), Vec::new(), 0);
+    let prefix = pattern.slice_ref(glob::prefix(pattern));
+    let mut scan = Scan::new(prefix, PAGE_MAX, Consistency::Linearizable);
+    scan.listing.keys_only = true;
+    let (pattern, mut restarts) = (Pattern::new(pattern), Restarts::default());
+    loop {
+        let mut pages = SnapshotPages::new(SnapshotScan::new(scan.clone()));
+        let result = list(node, &mut pages, &pattern, budget).await;
+        pages.close(node).await;
+        if !restarts.allow(&result) {
+            return Ok(Reply::Array(result?));
+        }
+    }
+}
+
+/// The keys of `pages` that match.
+async fn list(
+    node: &Guarded,
+    pages: &mut SnapshotPages,
+    pattern: &Pattern,
+    budget: Option<&Budget>,
+) -> Result<Vec<Reply>, Failure> {
+    let (mut keys, mut size) = (Vec::new(), 0);
     let charge = budget.map(|budget| budget.charge_response(0));
-    while let Some(found) = walk.next().await? {
-        let found = matching(&pattern, found).await;
+    while let Some(items) = pages.next(node, COMMAND_TIMEOUT).await? {
+        let found = matching(pattern, items.into_iter().map(|item| item.key).collect()).await;
         keys.extend(
             found
                 .into_iter()
@@ -128,12 +150,11 @@ pub(crate) async fn keys(
         );
         charge.iter().for_each(|charge| charge.set(size));
         if size > REPLY_BYTES_MAX {
-            return Err(Reply::error(
-                "there are too many keys for one reply; use SCAN",
-            ));
+            let reason = "there are too many keys for one reply; use SCAN";
+            return Err(Failure::rejected(ErrorKind::TooLarge, reason));
         }
     }
-    Ok(Reply::Array(keys))
+    Ok(keys)
 }
 
 /// The `keys` that match. Yields regularly, since this thread may also run the node.

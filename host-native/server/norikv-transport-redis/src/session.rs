@@ -357,9 +357,7 @@ impl Session {
             Command::Scan(page) => {
                 scan::page(&self.node, self.groups, &page, self.budget()).await?
             }
-            Command::Keys(pattern) => {
-                scan::keys(&self.node, self.groups, &pattern, self.budget()).await?
-            }
+            Command::Keys(pattern) => scan::keys(&self.node, &pattern, self.budget()).await?,
             Command::CountKeys => database::count(&self.node).await?,
             Command::Flush => self.flush().await?,
             Command::Time => about::time(self.node.cluster_time()),

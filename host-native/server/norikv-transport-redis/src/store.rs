@@ -10,8 +10,9 @@ use norikv_frontend::fake::FakeNode;
 use norikv_frontend::reply::now;
 use norikv_placement::{Access, SHARD_COUNT, shard_of};
 use norikv_protocol::{
-    Action, Call, Change, Delete, EditState, Executed, Expect, Expiry, Failure, Get, Increment,
-    Item, KnownAccess, Page, Response, ScanShards, Txn, TxnStep,
+    Action, Call, Change, Continuity, Delete, EditState, Executed, Expect, Expiry, Failure, Get,
+    Increment, Item, KnownAccess, Page, Response, Resume, ScanShards, SnapshotId, SnapshotLease,
+    SnapshotPage, SnapshotScan, Txn, TxnStep,
 };
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Term, Version, WallMs};
 
@@ -42,6 +43,11 @@ pub(crate) struct State {
     pub(crate) clock_ahead_ms: i64,
     /// How far the node believes that time to be ahead of its clock.
     pub(crate) clock_lead_ms: i64,
+    /// Whether its cluster version is below 7.
+    pub(crate) lacks_snapshots: bool,
+    /// How many of the next pages find that their snapshot is lost.
+    pub(crate) snapshot_losses: usize,
+    pub(crate) pins: BTreeMap<SnapshotId, Vec<Item>>,
     /// The names of the calls received so far.
     pub(crate) calls: Vec<&'static str>,
 }
@@ -171,6 +177,43 @@ impl State {
         }
     }
 
+    fn snapshot_scan(&mut self, read: &SnapshotScan) -> Result<SnapshotPage, Failure> {
+        assert!(read.is_strict, "a reply shows one snapshot");
+        if self.lacks_snapshots {
+            return Err(Failure::upgrade_needed("a snapshot", 7));
+        }
+        self.calls.push("snapshot scan");
+        self.rename_concurrently();
+        let (id, continuity) = match read.resume {
+            Some(_) if self.snapshot_losses > 0 => {
+                self.snapshot_losses -= 1;
+                return Err(Failure::rejected(ErrorKind::SnapshotLost, "expired"));
+            }
+            Some(Resume::Pinned(id)) => (id, Continuity::Same),
+            _ => {
+                let id = SnapshotId(self.calls.len() as u128);
+                let items = (self.keys.keys()).filter_map(|key| EditState::get(self, key).unwrap());
+                self.pins.insert(id, items.collect());
+                (id, Continuity::New)
+            }
+        };
+        let is_listed = |item: &&Item| {
+            item.key.starts_with(&read.scan.prefix)
+                && Some(&item.key) > read.scan.after.as_ref()
+                && (read.keys.is_empty() || read.keys.contains(&item.key))
+        };
+        let mut items = Vec::from_iter(self.pins[&id].iter().filter(is_listed).cloned());
+        if read.scan.listing.keys_only {
+            items.iter_mut().for_each(|item| item.value.clear());
+        }
+        let page = first_page(items, read.scan.limit as usize);
+        Ok(SnapshotPage {
+            resume: page.more.then_some(Resume::Pinned(id)),
+            page,
+            continuity,
+        })
+    }
+
     fn respond(&mut self, call: Call) -> Result<Response, Failure> {
         self.check(&call)?;
         if call.keys().any(|key| key == b"down") {
@@ -200,6 +243,7 @@ impl State {
             }
             Call::Turn(_) => Ok(Response::Turn { granted: true }),
             Call::GetGroup(get) => {
+                assert!((1..=Txn::STEPS_MAX).contains(&get.keys.len()));
                 self.calls.push("get group");
                 self.rename_concurrently();
                 let items = get
@@ -210,9 +254,8 @@ impl State {
                 let since = absent.filter_map(|key| self.stored_at.get(key)).max();
                 let group = GroupId((shard_of(&get.keys[0]).0 / (SHARD_COUNT / 4)).into());
                 Ok(Response::Page(Page {
-                    items: items.collect(),
-                    more: false,
                     cursor: vec![(group, since.copied().unwrap_or_default())],
+                    ..first_page(items.collect(), usize::MAX)
                 }))
             }
             Call::Put(put) => {
@@ -247,20 +290,13 @@ impl State {
             Call::Execute(call) => self
                 .execute(if call.is_bulk { "bulk" } else { "execute" }, &call.txn)
                 .map(Response::Executed),
-            // The first page of `DBSIZE`.
-            Call::Scan(scan) => {
-                assert!(
-                    self.keys.len() <= scan.limit as usize,
-                    "it has no second page"
-                );
-                let items = self
-                    .keys
-                    .keys()
-                    .filter_map(|key| EditState::get(self, key).unwrap());
-                Ok(Response::Page(Page {
-                    items: items.collect(),
-                    ..Page::default()
-                }))
+            Call::SnapshotScan(read) => {
+                Ok(Response::SnapshotPage(self.snapshot_scan(&read)?.into()))
+            }
+            Call::SnapshotLease(SnapshotLease::Release(id)) => {
+                self.calls.push("release");
+                self.pins.remove(&id);
+                Ok(Response::Absent)
             }
             Call::ScanShards(ScanShards {
                 shard,
@@ -350,6 +386,23 @@ impl FakeNode for Store {
 
     fn clock_lead_ms(&self, _key: &[u8]) -> i64 {
         self.state().clock_lead_ms
+    }
+}
+
+/// As many of `items` as fit into `limit` and into 1 MiB of values.
+fn first_page(mut items: Vec<Item>, limit: usize) -> Page {
+    let mut bytes = 0;
+    let fitting = items.iter().take(limit).take_while(|item| {
+        bytes += item.value.len();
+        bytes <= 1 << 20
+    });
+    let count = fitting.count();
+    let more = count < items.len();
+    items.truncate(count);
+    Page {
+        items,
+        more,
+        cursor: Vec::new(),
     }
 }
 

@@ -1,18 +1,22 @@
 //! Counts the keys of a range.
 //!
-//! A count lists the keys from the nodes' indexes, which hold no values. Where that is not possible
-//! or costs more, it steps through the shards. It never changes its order on the way.
+//! A linearizable count lists the keys of one snapshot. Any other count, and any below cluster version 7,
+//! reads each group at its own time. It lists the keys from the nodes' indexes, which hold no values. Where
+//! that is not possible or costs more, it steps through the shards. A count never changes its order on the way.
 
 use norikv_api::Continuation;
 use norikv_placement::SHARD_COUNT;
-use norikv_protocol::{Consistency, Count, Failure, Item, Page};
+use norikv_protocol::{
+    Consistency, Continuity, Count, Failure, Item, Page, Resume, SnapshotPage, SnapshotScan,
+};
 use norikv_types::ErrorKind;
 
-use super::{Progress, RangeWalk, Share};
+use super::{PROBED_KEYS_MAX, Progress, RangeWalk, Share};
 use crate::Guarded;
+use crate::snapshots::{self, Restarts, empty_page};
 
 impl RangeWalk {
-    /// Counts keys. Each step is consistent within each group.
+    /// Counts keys. [`Progress::continuity`] says which state they are from.
     ///
     /// # Errors
     /// The node's [`Failure`], or `invalid` if the continuation belongs to another walk.
@@ -21,17 +25,60 @@ impl RangeWalk {
         node: &Guarded,
         consistency: Consistency,
     ) -> Result<Progress, Failure> {
+        if let Some(at) = self.resume(|at| at.up_to.is_empty())? {
+            let mut progress = Progress::new(0);
+            if at.resume.is_some() && consistency == Consistency::Linearizable {
+                progress.continuity = Continuity::Same;
+            }
+            return self.count_from(node, consistency, at, progress).await;
+        }
+        let mut restarts = Restarts::default();
+        loop {
+            let result = self.begin_count(node, consistency).await;
+            if !restarts.allow(&result) {
+                return result;
+            }
+        }
+    }
+
+    async fn begin_count(
+        &self,
+        node: &Guarded,
+        consistency: Consistency,
+    ) -> Result<Progress, Failure> {
+        let first = SnapshotScan::new(self.scan(consistency, None, PROBED_KEYS_MAX));
+        let SnapshotPage {
+            page,
+            resume,
+            continuity,
+        } = node.request(first.strict(true), self.remaining()).await?;
         let mut progress = Progress::new(0);
-        let mut at = match self.resume(|at| at.up_to.is_empty())? {
-            Some(at) => at,
-            None => match self.probe(node, consistency).await? {
-                page if page.more && !can_list(node, &page) => Continuation::default(),
-                page => match after_page(page, &mut progress)? {
-                    Some(at) => at,
-                    None => return Ok(progress),
-                },
-            },
+        progress.continuity = continuity;
+        let at = if continuity == Continuity::PerGroup && page.more && !can_list(node, &page) {
+            Some(Continuation::default())
+        } else {
+            after_page(page, resume.clone(), &mut progress)?
         };
+        let Some(at) = at else {
+            return Ok(progress);
+        };
+        let result = self.count_from(node, consistency, at, progress).await;
+        // Without a continuation, no later request or retry can name the pin.
+        let continues = (result.as_ref()).is_ok_and(|progress| progress.continuation.is_some());
+        if !continues && let Some(Resume::Pinned(id)) = resume {
+            snapshots::release(node, id).await;
+        }
+        result
+    }
+
+    /// Runs this request's steps from `at`, and adds them to `progress`.
+    async fn count_from(
+        &self,
+        node: &Guarded,
+        consistency: Consistency,
+        mut at: Continuation,
+        mut progress: Progress,
+    ) -> Result<Progress, Failure> {
         let mut share = Share {
             steps: 0,
             keys: progress.keys,
@@ -74,8 +121,20 @@ impl RangeWalk {
         progress: &mut Progress,
     ) -> Result<Option<Continuation>, Failure> {
         if at.counted.is_some() {
-            let page = self.list(node, consistency, at.counted.clone(), Count::KEYS_MAX);
-            return after_page(page.await?, progress);
+            let scan = self.scan(consistency, at.counted.clone(), Count::KEYS_MAX);
+            if progress.continuity == Continuity::PerGroup {
+                return after_page(node.request(scan, self.remaining()).await?, None, progress);
+            }
+            // A first request has delivered nothing, so it can start again instead of mixing states.
+            let is_strict = self.is_strict || self.continuation.is_none();
+            let read = SnapshotScan::new(scan).with_resume(at.resume.clone());
+            let response = node
+                .request(read.strict(is_strict), self.remaining())
+                .await?;
+            if response.continuity != Continuity::Same {
+                progress.continuity = response.continuity;
+            }
+            return after_page(response.page, response.resume, progress);
         }
         let step = Count::new(self.step(at), consistency);
         let walked = node.request(step, self.remaining()).await?;
@@ -97,14 +156,18 @@ fn can_list(node: &Guarded, first: &Page) -> bool {
 }
 
 /// Adds the keys of `page` to `progress`, and returns the step after them.
-fn after_page(mut page: Page, progress: &mut Progress) -> Result<Option<Continuation>, Failure> {
+fn after_page(
+    mut page: Page,
+    resume: Option<Resume>,
+    progress: &mut Progress,
+) -> Result<Option<Continuation>, Failure> {
     progress.keys += page.items.len() as u64;
     if !page.more {
         return Ok(None);
     }
-    let no_key = || Failure::rejected(ErrorKind::Internal, "an empty page has a successor");
     let at = Continuation {
-        counted: Some(page.items.pop().ok_or_else(no_key)?.key),
+        counted: Some(page.items.pop().ok_or_else(empty_page)?.key),
+        resume,
         ..Continuation::default()
     };
     Ok(Some(at))

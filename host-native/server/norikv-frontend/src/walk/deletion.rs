@@ -9,10 +9,12 @@ use std::collections::BTreeSet;
 use norikv_api::batch::group_of;
 use norikv_api::{Continuation, idempotency};
 use norikv_placement::{SHARD_COUNT, shard_of, shard_of_prefix};
-use norikv_protocol::{Call, Consistency, DeleteRange, Failure, Idempotency, Position, Walked};
+use norikv_protocol::{
+    Call, Consistency, DeleteRange, Failure, Idempotency, Page, Position, Walked,
+};
 use norikv_types::{Applied, ErrorKind, LogIndex, ShardId, WallMs};
 
-use super::{Progress, RangeWalk, Share};
+use super::{PROBED_KEYS_MAX, Progress, RangeWalk, Share};
 use crate::Guarded;
 
 /// The options of a range deletion.
@@ -74,9 +76,16 @@ impl RangeWalk {
         result
     }
 
+    /// Lists the first keys of the range. A scan asks all groups at once, so a small range does not
+    /// cost a round trip for each.
+    async fn probe(&self, node: &Guarded) -> Result<Page, Failure> {
+        let scan = self.scan(Consistency::Linearizable, None, PROBED_KEYS_MAX);
+        node.request(scan, self.remaining()).await
+    }
+
     /// Reads the index of each group that may have keys of the range.
     async fn begin(&self, node: &Guarded, deletion: &Deletion) -> Result<Continuation, Failure> {
-        let page = self.probe(node, Consistency::Linearizable).await?;
+        let page = self.probe(node).await?;
         if page.cursor.is_empty() {
             return Err(Failure::rejected(
                 ErrorKind::Internal,

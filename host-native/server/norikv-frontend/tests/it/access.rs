@@ -79,6 +79,8 @@ async fn every_route_requires_its_scope() {
         ("GET", "/kv", "", Some(0)),
         ("GET", "/watch", "", Some(0)),
         ("GET", "/count", "", Some(0)),
+        ("PUT", "/snapshot?cursor=k", "", Some(0)),
+        ("DELETE", "/snapshot?cursor=k", "", Some(0)),
         ("GET", "/cut?kind=moment", "", Some(0)),
         ("GET", "/branches", "", Some(0)),
         ("POST", "/get", r#"{"keys":["k"]}"#, Some(0)),

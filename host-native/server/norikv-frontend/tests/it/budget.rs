@@ -7,7 +7,7 @@ use futures::{StreamExt, stream};
 use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
 use norikv_frontend::ConnectionLimits;
-use norikv_protocol::{Call, Response, Watch, WatchPage};
+use norikv_protocol::{Call, Item, Page, Response, Watch, WatchPage};
 use norikv_transport_grpc::v1::kv_client::KvClient;
 use norikv_transport_grpc::v1::{GetRequest, Operation, WatchRequest, operation, outcome};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -60,21 +60,34 @@ async fn gets_on_a_stream_wait_until_the_client_reads_and_others_are_served() {
 
 #[tokio::test]
 async fn get_of_many_keys_does_not_wait_for_its_own_values() {
-    let service = recorder(Ok(Response::Value {
+    let value = Response::Value {
         value: "v".into(),
         version: VERSION,
         expires_at: None,
-    }));
-    // One get reserves all room of the connection.
-    let mut limits = ConnectionLimits::of_open_files(u64::MAX);
-    (limits.connection_bytes, limits.node_bytes) = (MIB, 16 * MIB);
-    let server = Server::start(limits, router(service)).await;
-    let body = r#"{"keys":["a","b","c"]}"#;
-    let head = "POST /get HTTP/1.1\r\nhost: x\r\nconnection: close\r\ncontent-length";
-    let response = server
-        .ask(&format!("{head}: {}\r\n\r\n{body}", body.len()))
-        .await;
-    assert_eq!(response.matches(r#""value":"v""#).count(), 3, "{response}");
+    };
+    let items = ["a", "b", "c"].map(|key| Item {
+        key: key.into(),
+        value: "v".into(),
+        version: VERSION,
+        expires_at: None,
+    });
+    let page = Response::Page(Page {
+        items: items.into(),
+        ..Page::default()
+    });
+    for (path, response) in [("/get?consistency=per_group", value), ("/get", page)] {
+        // One get reserves all room of the connection.
+        let mut limits = ConnectionLimits::of_open_files(u64::MAX);
+        (limits.connection_bytes, limits.node_bytes) = (MIB, 16 * MIB);
+        let server = Server::start(limits, router(recorder(Ok(response)))).await;
+        let body = r#"{"keys":["a","b","c"]}"#;
+        let head =
+            format!("POST {path} HTTP/1.1\r\nhost: x\r\nconnection: close\r\ncontent-length");
+        let response = server
+            .ask(&format!("{head}: {}\r\n\r\n{body}", body.len()))
+            .await;
+        assert_eq!(response.matches(r#""value":"v""#).count(), 3, "{response}");
+    }
 }
 
 #[tokio::test]

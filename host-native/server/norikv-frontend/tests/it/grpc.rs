@@ -227,7 +227,7 @@ async fn transaction_is_parsed_and_returns_a_result_per_step() {
 #[tokio::test]
 async fn scan_passes_its_cursors_in_both_directions() {
     let positions = vec![(GroupId(0), LogIndex(5))];
-    let service = recorder(Ok(Response::Page(Page {
+    let service = recorder(crate::scanned(Page {
         items: vec![Item {
             key: text("ab"),
             value: text("v"),
@@ -236,7 +236,7 @@ async fn scan_passes_its_cursors_in_both_directions() {
         }],
         more: true,
         cursor: positions.clone(),
-    })));
+    }));
     let request = ScanRequest {
         prefix: text("a"),
         after: text("aa"),
@@ -247,12 +247,12 @@ async fn scan_passes_its_cursors_in_both_directions() {
     assert!(page.more);
     assert_eq!(page.items[0].key, "ab");
     assert_eq!(page.cursor, cursor::format(&positions));
-    let call = Call::Scan(
-        Scan::new(text("a"), 1_000, Consistency::Linearizable)
-            .with_after(Some(text("aa")))
-            .with_cursor(positions),
-    );
-    assert_eq!(service.asked.lock().unwrap().pop(), Some(call));
+    // This cursor names no snapshot.
+    let scan = Scan::new(text("a"), 1_000, Consistency::PerGroup)
+        .with_after(Some(text("aa")))
+        .with_cursor(positions);
+    let call = service.asked.lock().unwrap().pop();
+    assert!(matches!(call, Some(Call::SnapshotScan(read)) if read.scan == scan));
 }
 
 #[tokio::test]

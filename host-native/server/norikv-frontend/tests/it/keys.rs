@@ -43,10 +43,10 @@ async fn listing_has_no_values_and_marks_directories() {
         version: VERSION,
         expires_at: None,
     };
-    let service = recorder(Ok(Response::Page(Page {
+    let service = recorder(crate::scanned(Page {
         items: vec![item("a/"), item("a/b/")],
         ..Page::default()
-    })));
+    }));
     assert_eq!(
         lines(&service, "GET", "/kv?prefix=a/&delimiter=/").await,
         [

@@ -18,7 +18,7 @@ async fn scan_has_its_cursor_in_the_body_if_the_client_prefers() {
     };
     let request = Request::get("/kv").header("prefer", format!("wait=5, {CURSOR_IN_BODY}"));
     let response = ask(
-        &recorder(Ok(Response::Page(page))),
+        &recorder(scanned(page)),
         request.body(Body::empty()).unwrap(),
     )
     .await;

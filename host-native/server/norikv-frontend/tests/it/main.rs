@@ -17,6 +17,7 @@ mod openapi;
 mod operations;
 mod origin;
 mod preconditions;
+mod snapshots;
 mod transactions;
 mod uploads;
 mod walks;
@@ -34,7 +35,8 @@ use norikv_api::{CURSOR, ErrorBody, WATCH_CURSOR, cursor, scan_cursor};
 use norikv_frontend::Port;
 use norikv_frontend::fake::{self, FakeNode};
 use norikv_protocol::{
-    Call, Consistency, Expect, Failure, Get, Item, NodeStatus, Page, Put, Response, Scan,
+    Call, Consistency, Continuity, Expect, Failure, Get, Item, NodeStatus, Page, Put, Response,
+    Scan, SnapshotPage, SnapshotScan,
 };
 use norikv_transport_grpc::Grpc;
 use norikv_transport_http::Http;
@@ -91,6 +93,8 @@ fn success(call: &Call) -> Result<Response, Failure> {
         }),
         Call::Increment(_) => Ok(Response::Counted { version, value: 1 }),
         Call::Scan(_) => Ok(Response::Page(Page::default())),
+        Call::SnapshotScan(_) => scanned(Page::default()),
+        Call::SnapshotLease(_) => Ok(Response::Absent),
         Call::Execute(_) => transacted(),
         _ => written(),
     }
@@ -123,6 +127,15 @@ async fn error_of(response: HttpResponse<Body>) -> ErrorBody {
 
 fn written() -> Result<Response, Failure> {
     Ok(Response::Written { version: VERSION })
+}
+
+/// The response to a scan that has no snapshot.
+fn scanned(page: Page) -> Result<Response, Failure> {
+    Ok(Response::SnapshotPage(Box::new(SnapshotPage {
+        page,
+        resume: None,
+        continuity: Continuity::PerGroup,
+    })))
 }
 
 /// The response to a transaction whose comparisons held.
@@ -245,7 +258,7 @@ async fn scan_returns_one_line_per_item_and_the_next_cursor() {
         more: true,
         cursor: vec![(GroupId(0), LogIndex(5)), (GroupId(1), LogIndex(300))],
     };
-    let service = recorder(Ok(Response::Page(page.clone())));
+    let service = recorder(scanned(page.clone()));
     let binary = Request::get("/kv").header("accept", norikv_api::items::MEDIA_TYPE);
     let response = ask(&service, binary.body(Body::empty()).unwrap()).await;
     assert_eq!(response.headers()[CURSOR], scan_cursor::format(b"b\xfe"));
@@ -270,16 +283,16 @@ async fn scan_returns_one_line_per_item_and_the_next_cursor() {
 
 #[tokio::test]
 async fn scan_resumes_from_the_cursors_of_the_previous_page() {
-    let service = recorder(Ok(Response::Page(Page::default())));
+    let service = recorder(scanned(Page::default()));
     let request = |uri: &str| Request::get(uri).body(Body::empty()).unwrap();
     let uri = "/kv?prefix=b&cursor=b%FE&watch_cursor=AQIABQGsAg&consistency=follower";
     let response = ask(&service, request(uri)).await;
     assert!(!response.headers().contains_key(CURSOR));
-    let expected = Call::Scan(
+    let expected = Call::SnapshotScan(Box::new(SnapshotScan::new(
         Scan::new(Bytes::from_static(b"b"), 1_000, Consistency::Follower)
             .with_after(Some(Bytes::from_static(b"b\xfe")))
             .with_cursor(vec![(GroupId(0), LogIndex(5)), (GroupId(1), LogIndex(300))]),
-    );
+    )));
     assert_eq!(service.asked.lock().unwrap().pop(), Some(expected));
     let response = ask(&service, request("/kv?watch_cursor=AQIABQ")).await;
     assert_eq!(response.status(), StatusCode::BAD_REQUEST);
@@ -301,7 +314,7 @@ async fn the_longest_cursor_fits_into_a_request_and_into_a_header() {
         cursor: positions.clone(),
         ..Page::default()
     };
-    let service = recorder(Ok(Response::Page(page)));
+    let service = recorder(scanned(page));
     let text = cursor::format(&positions);
     assert!(text.len() < 17 << 10, "{}", text.len());
     let key = "%FF".repeat(1_024);
@@ -309,7 +322,7 @@ async fn the_longest_cursor_fits_into_a_request_and_into_a_header() {
     let response = ask(&service, Request::get(uri).body(Body::empty()).unwrap()).await;
     assert_eq!(response.headers()[WATCH_CURSOR], text);
     let asked = service.asked.lock().unwrap().pop();
-    assert!(matches!(asked, Some(Call::Scan(Scan { cursor, .. })) if cursor == positions));
+    assert!(matches!(asked, Some(Call::SnapshotScan(read)) if read.scan.cursor == positions));
 }
 
 #[tokio::test]

@@ -8,8 +8,8 @@ use bytes::Bytes;
 use http_body_util::BodyExt;
 use norikv_api::cursor;
 use norikv_protocol::{
-    Action, Call, Consistency, Cut, EditStatus, Execute, Executed, Expiry, Get, GroupPosition,
-    Relation, Response, StepResult, Test, Txn, TxnStep,
+    Action, Call, Consistency, Cut, EditStatus, Execute, Executed, Expiry, Get, GetGroup,
+    GroupPosition, Item, Page, Relation, Response, StepResult, Test, Txn, TxnStep,
 };
 use norikv_transport_grpc::v1::keys_client::KeysClient;
 use norikv_transport_grpc::v1::kv_client::KvClient;
@@ -217,16 +217,29 @@ async fn grpc_has_every_step_and_no_version_across_groups() {
 }
 
 #[tokio::test]
-async fn atomic_get_is_one_transaction_and_a_plain_one_reads_key_by_key() {
+async fn linearizable_get_is_atomic_and_any_other_reads_key_by_key() {
     let result = json!({"exists": true, "value": "v", "version": {"term": 3, "index": 41}});
-    let service = found("v");
-    let response = post(&service, "/get?atomic=true", json!({"keys_b64": ["/w=="]})).await;
-    assert_eq!(json_of(response).await, json!({"results": [result]}));
-    let txn = Txn::new(vec![TxnStep::get(vec![0xff])]);
-    assert_eq!(
-        *service.asked.lock().unwrap(),
-        [Call::Execute(Execute::new(txn))]
-    );
+    let item = Item {
+        key: vec![0xff].into(),
+        value: "v".into(),
+        version: VERSION,
+        expires_at: None,
+    };
+    for uri in ["/get", "/get?atomic=true"] {
+        let service = recorder(Ok(Response::Page(Page {
+            items: vec![item.clone()],
+            ..Page::default()
+        })));
+        let response = post(&service, uri, json!({"keys_b64": ["/w==", "YQ=="]})).await;
+        assert_eq!(
+            json_of(response).await,
+            json!({"results": [result, {"exists": false}]})
+        );
+        let round = |keys_only| {
+            Call::GetGroup(GetGroup::new(vec!["a".into(), item.key.clone()], keys_only))
+        };
+        assert_eq!(*service.asked.lock().unwrap(), [round(false), round(true)]);
+    }
 
     let service = holding("v".into());
     let keys: Vec<_> = (0..1_024).map(|nth| nth.to_string()).collect();

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use axum::http::Request;
-use norikv_protocol::Failure;
+use norikv_protocol::{Call, Failure};
 use norikv_transport_grpc::v1;
 use norikv_transport_grpc::v1::keys_client::KeysClient;
 use tonic::Code;
@@ -52,6 +52,12 @@ async fn requests_make_the_same_calls_as_over_http() {
         Request::get("/watch?expiries=false"),
     ] {
         ask(&http, request.body(Body::empty()).unwrap()).await;
+    }
+    // Only gRPC limits the size of a message.
+    for call in grpc.asked.lock().unwrap().iter_mut() {
+        if let Call::SnapshotScan(read) = call {
+            assert!(read.bytes_max.take().is_some());
+        }
     }
     assert_eq!(*grpc.asked.lock().unwrap(), *http.asked.lock().unwrap());
     assert_eq!(grpc.asked.lock().unwrap().len(), 6);

@@ -1,7 +1,11 @@
 //! Answers that a client with default limits must accept.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use futures::stream;
-use norikv_protocol::Failure;
+use norikv_frontend::fake::FakeNode;
+use norikv_protocol::{Continuity, Failure, FirstPage, Resume, SnapshotPage};
 use norikv_transport_grpc::v1::{BatchRequest, Operation, operation, outcome};
 use norikv_types::ErrorKind;
 
@@ -18,25 +22,50 @@ async fn on_a_stream(mut kv: KvClient<axum::Router>, scan: ScanRequest) -> outco
     outcome.unwrap().answer.unwrap()
 }
 
-#[tokio::test]
-async fn a_page_fits_into_a_message_with_the_longest_cursor() {
-    for (count, bytes) in [(8, 1 << 20), (10_000, 800), (10_000, 400)] {
+/// A node that fills each page up to its limit with this many items, and has the longest cursor.
+struct FullPages(usize);
+
+impl FakeNode for FullPages {
+    async fn call(&self, call: Call, _timeout: Duration) -> Result<Response, Failure> {
+        let Call::SnapshotScan(read) = call else {
+            panic!("{call:?} is not a scan");
+        };
+        let item_bytes = usize::try_from(read.bytes_max.unwrap()).unwrap() / self.0;
         let item = Item {
-            key: text("k"),
-            value: vec![0; bytes].into(),
-            version: VERSION,
+            key: vec![0; 128].into(),
+            value: vec![0; item_bytes - 128].into(),
+            version: norikv_types::Version {
+                term: norikv_types::Term(u64::MAX),
+                index: LogIndex(u64::MAX),
+            },
             expires_at: Some(WallMs(u64::MAX)),
         };
         let cursor = (0..1_024).map(|group| (GroupId(group), LogIndex(u64::MAX)));
-        let service = recorder(Ok(Response::Page(Page {
-            items: vec![item; count],
-            more: false,
+        let page = Page {
+            items: vec![item; self.0],
+            more: true,
             cursor: cursor.collect(),
-        })));
-        let page = client(&service).scan(ScanRequest::default()).await;
-        let page = page.unwrap().into_inner();
-        assert!(page.more && page.encoded_len() > 3 << 20);
-        let streamed = on_a_stream(client(&service), ScanRequest::default()).await;
+        };
+        let resume = Resume::FirstPage(FirstPage {
+            after: Some(vec![0; 1_024].into()),
+            item_count: u32::MAX,
+            digest: u64::MAX,
+        });
+        Ok(Response::SnapshotPage(Box::new(SnapshotPage {
+            page,
+            resume: Some(resume),
+            continuity: Continuity::New,
+        })))
+    }
+}
+
+#[tokio::test]
+async fn a_page_fits_into_a_message_with_the_longest_cursor() {
+    for count in [4, 5_000, 10_000] {
+        let mut kv = KvClient::new(router(Arc::new(FullPages(count))));
+        let page = kv.scan(ScanRequest::default()).await.unwrap().into_inner();
+        assert!(page.items.len() == count && page.encoded_len() > 3 << 20);
+        let streamed = on_a_stream(kv, ScanRequest::default()).await;
         assert!(streamed == outcome::Answer::Scan(page));
     }
 }

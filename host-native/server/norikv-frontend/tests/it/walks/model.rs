@@ -8,7 +8,8 @@ use bytes::Bytes;
 use norikv_frontend::fake::FakeNode;
 use norikv_placement::{SHARD_COUNT, shard_of};
 use norikv_protocol::{
-    Call, DeleteRange, Failure, Item, Page, Position, Response, Scan, Walk, Walked,
+    Call, Consistency, Continuity, DeleteRange, Failure, Item, Page, Position, Response, Resume,
+    Scan, SnapshotId, SnapshotLease, SnapshotPage, SnapshotScan, Walk, Walked,
 };
 use norikv_types::{ErrorKind, GroupId, LogIndex, ShardId, WallMs};
 
@@ -35,6 +36,11 @@ pub(crate) struct State {
     pub(crate) scanned_groups: Option<u16>,
     /// The expiry of every key.
     pub(crate) expires_at: Option<WallMs>,
+    /// Whether it has cluster version 7.
+    pub(crate) has_snapshots: bool,
+    /// How many of the next pages find that their snapshot is lost.
+    pub(crate) snapshot_losses: usize,
+    pub(crate) pins: BTreeMap<SnapshotId, BTreeSet<Bytes>>,
     index: u64,
     sessions: BTreeMap<Bytes, Walked>,
 }
@@ -62,9 +68,43 @@ impl Model {
 }
 
 impl State {
-    fn scan(&self, scan: &Scan) -> Page {
-        let all = self.keys.keys().map(|(_, key)| key);
-        let keys = BTreeSet::from_iter(all.filter(|key| Some(*key) > scan.after.as_ref()));
+    fn live_keys(&self) -> BTreeSet<Bytes> {
+        self.keys.keys().map(|(_, key)| key.clone()).collect()
+    }
+
+    fn snapshot_scan(&mut self, read: &SnapshotScan) -> Result<SnapshotPage, Failure> {
+        if !self.has_snapshots || read.scan.consistency != Consistency::Linearizable {
+            return Ok(SnapshotPage {
+                page: self.scan(&self.live_keys(), &read.scan),
+                resume: None,
+                continuity: Continuity::PerGroup,
+            });
+        }
+        if read.resume.is_some() && self.snapshot_losses > 0 {
+            self.snapshot_losses -= 1;
+            self.pins.clear();
+        }
+        let (id, continuity) = match read.resume {
+            Some(Resume::Pinned(id)) if self.pins.contains_key(&id) => (id, Continuity::Same),
+            Some(_) if read.is_strict => {
+                return Err(Failure::rejected(ErrorKind::SnapshotLost, "expired"));
+            }
+            _ => {
+                let id = SnapshotId(self.scans as u128);
+                self.pins.insert(id, self.live_keys());
+                (id, Continuity::New)
+            }
+        };
+        let page = self.scan(&self.pins[&id], &read.scan);
+        Ok(SnapshotPage {
+            resume: page.more.then_some(Resume::Pinned(id)),
+            page,
+            continuity,
+        })
+    }
+
+    fn scan(&self, all: &BTreeSet<Bytes>, scan: &Scan) -> Page {
+        let keys = Vec::from_iter(all.iter().filter(|key| Some(*key) > scan.after.as_ref()));
         let items = keys.iter().take(scan.limit as usize).map(|&key| Item {
             key: key.clone(),
             value: Bytes::new(),
@@ -124,13 +164,18 @@ impl State {
 impl FakeNode for Model {
     async fn call(&self, call: Call, _timeout: Duration) -> Result<Response, Failure> {
         let mut state = self.state();
+        if matches!(call, Call::Scan(_) | Call::SnapshotScan(_)) {
+            state.scans += 1;
+            if state.late_scan == Some(state.scans) {
+                return Err(Failure::rejected(ErrorKind::TimedOut, "no answer"));
+            }
+        }
         Ok(match call {
-            Call::Scan(scan) => {
-                state.scans += 1;
-                if state.late_scan == Some(state.scans) {
-                    return Err(Failure::rejected(ErrorKind::TimedOut, "no answer"));
-                }
-                Response::Page(state.scan(&scan))
+            Call::Scan(scan) => Response::Page(state.scan(&state.live_keys(), &scan)),
+            Call::SnapshotScan(read) => Response::SnapshotPage(state.snapshot_scan(&read)?.into()),
+            Call::SnapshotLease(SnapshotLease::Release(id)) => {
+                state.pins.remove(&id);
+                Response::Absent
             }
             Call::Count(count) => {
                 state.counted_steps += 1;
