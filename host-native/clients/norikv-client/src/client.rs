@@ -16,6 +16,7 @@ mod lock;
 mod options;
 mod proxy;
 mod query;
+mod range_read;
 mod ranges;
 mod routing;
 mod run;
@@ -36,7 +37,7 @@ use hyper_rustls::HttpsConnectorBuilder;
 use hyper_util::client::legacy::Client as Pool;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use norikv_api::{ClusterBody, ErrorBody, IDEMPOTENCY_KEY, IDEMPOTENCY_KEY_AGE, ReportBody};
-use norikv_protocol::{Consistency, Expect, Listing, Page};
+use norikv_protocol::{Consistency, Expect, Page};
 use norikv_types::{ErrorKind, Version};
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
@@ -253,8 +254,8 @@ impl Client {
     }
 
     /// Reads one page of the keys that begin with `prefix` and sort after `after`, in byte order.
-    /// The page includes the log positions at which it was read. Use [`scan_all`](Self::scan_all)
-    /// to iterate over all pages.
+    /// The page includes the log positions at which it was read. It pins no snapshot, so two calls
+    /// may show different states. Use [`scan_all`](Self::scan_all) to iterate over all pages.
     ///
     /// # Errors
     /// See [`Error`].
@@ -265,8 +266,11 @@ impl Client {
         limit: u32,
         consistency: Consistency,
     ) -> Result<Page, Error> {
-        self.scan_page(prefix, &Listing::default(), after, limit, consistency)
-            .await
+        let mut scan = self.scan_all(prefix, consistency).with_limit(limit.into());
+        if let Some(key) = after {
+            scan = scan.after(Bytes::copy_from_slice(key));
+        }
+        scan.read_page(limit).await
     }
 
     /// Fetches the status of the first node that answers, including its view of the cluster.

@@ -18,7 +18,8 @@ pub struct Config {
     pub timeout: Duration,
     /// How long one node may be silent before the next one is asked. An HTTP response that keeps
     /// arriving may take longer. Once every endpoint has exceeded this time, a call doubles it, at
-    /// most four times.
+    /// most four times. A linearizable read of many keys may have to wait for a snapshot, so its node
+    /// gets two thirds of the remaining time while it responds to probes.
     pub attempt_timeout: Duration,
     /// The delay before a retry. It doubles up to `backoff_max`.
     pub backoff: Duration,

@@ -31,6 +31,12 @@ pub(crate) trait Rpc: Sync {
         None
     }
 
+    /// Whether the node may have to take a snapshot. Over slow links that takes seconds if the keys
+    /// keep changing, and would take as long again at the next node.
+    fn takes_snapshot(&self) -> bool {
+        false
+    }
+
     /// The size of the request's body.
     fn body_bytes(&self) -> usize {
         0
@@ -93,7 +99,7 @@ impl Client {
             let silence = remaining.min(attempt_timeout.saturating_mul(1 << doublings));
             // The deadline can leave the last attempt a few milliseconds.
             let is_short = remaining < full_attempt / 2;
-            let timeouts = Timeouts {
+            let mut timeouts = Timeouts {
                 silence: if is_upload {
                     remaining.min(attempt_timeout.saturating_mul(1 << DOUBLINGS_MAX))
                 } else {
@@ -103,6 +109,20 @@ impl Client {
                 node_ms: node_timeout_ms(silence)
                     .filter(|_| (attempts > 0 && !is_short) || overload_waits > 0),
             };
+            if rpc.takes_snapshot() {
+                // A node that responds to probes may still be cut off from the others, so some time
+                // is left for the next one.
+                let has_others = config.endpoints.len() > 1;
+                let share = if has_others {
+                    remaining / 3 * 2
+                } else {
+                    remaining
+                };
+                timeouts.silence = share.max(silence);
+                let node_ms = timeout_ms_within(timeouts.silence.max(full_attempt));
+                timeouts.node_ms = u32::try_from(node_ms).ok();
+            }
+            let is_probed = is_upload || rpc.takes_snapshot();
             let (at, preferred) = self.preferred();
             let is_new = |route: &Route| {
                 previous_link
@@ -127,7 +147,7 @@ impl Client {
                 biased;
                 answered = attempt => answered,
                 // Boxed, and only if it is polled, to keep small calls cheap.
-                () = async { Box::pin(self.until_silent(endpoint, silence)).await }, if is_upload => {
+                () = async { Box::pin(self.until_silent(endpoint, silence)).await }, if is_probed => {
                     Err(AttemptError::Failed(Failed::after(silence)))
                 }
             };
@@ -312,7 +332,7 @@ fn node_timeout_ms(silence: Duration) -> Option<u32> {
 
 /// Only requests for keys get it, since they can wait for a lock.
 fn add_timeout(path: &mut String, timeout_ms: u32) {
-    let routes = ["/kv", "/incr/", "/ttl/", "/txn", "/get", "/turn/"];
+    let routes = ["/kv", "/incr/", "/ttl/", "/txn", "/get", "/turn/", "/count"];
     if routes.iter().any(|route| path.starts_with(route)) && !path.contains("&timeout_ms=") {
         let separator = if path.contains('?') { '&' } else { '?' };
         *path = format!("{path}{separator}timeout_ms={timeout_ms}");

@@ -116,6 +116,17 @@ impl FakeNode {
         requests.iter().map(path).collect()
     }
 
+    /// Waits for the `nth` request, and returns its method and target.
+    pub(super) async fn request_line(&self, nth: usize) -> String {
+        for _ in 0..2_000 {
+            if let Some(request) = self.requests.lock().unwrap().get(nth) {
+                return request.split_once(" HTTP/").unwrap().0.to_owned();
+            }
+            tokio::time::sleep(std::time::Duration::from_millis(5)).await;
+        }
+        panic!("no request after {:?}", self.requests());
+    }
+
     /// A header of the `nth` request.
     pub(super) fn header(&self, nth: usize, name: &str) -> Option<String> {
         header(&self.requests.lock().unwrap()[nth], name).map(str::to_owned)

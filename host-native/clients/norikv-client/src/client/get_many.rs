@@ -5,17 +5,13 @@ use hyper::Method;
 use norikv_api::{GetManyBody, ValuesBody};
 use norikv_protocol::{Consistency, Item, StepAnswer};
 
-use super::attempts::Rpc;
+use super::range_read::{RangeRead, consistency_word};
 use super::{Call, Client, foreign};
 use crate::Error;
-use crate::exchange::Answer;
-use crate::routes::Target;
-
-/// A `POST` that only reads.
-struct Request(Call);
 
 impl Client {
-    /// Reads up to 1,024 keys in one request, and returns one result for each. Each key is read by
+    /// Reads up to 1,024 keys in one request, and returns one result for each. A linearizable read
+    /// shows one point in time. At other levels, and below cluster version 7, each key is read by
     /// itself, so the results may show half of a transaction.
     ///
     /// # Errors
@@ -25,34 +21,43 @@ impl Client {
         keys: &[impl AsRef<[u8]>],
         consistency: Consistency,
     ) -> Result<Vec<Option<Item>>, Error> {
-        let query = format!("consistency={}", consistency.word());
-        self.send_get_many(copy(keys), &query).await
+        let query = format!("consistency={}", consistency_word(consistency));
+        self.send_get_many(copy(keys), &query, consistency).await
     }
 
-    /// Like [`get_many`](Self::get_many), and reads all keys at one moment. It costs as much as a
-    /// transaction.
+    /// Like a linearizable [`get_many`](Self::get_many), but shows one point in time below cluster
+    /// version 7 too.
     ///
     /// # Errors
     /// See [`get_many`](Self::get_many).
     pub async fn get_atomic(&self, keys: &[impl AsRef<[u8]>]) -> Result<Vec<Option<Item>>, Error> {
-        self.send_get_many(copy(keys), "atomic=true").await
+        self.send_get_many(copy(keys), "atomic=true", Consistency::Linearizable)
+            .await
     }
 
     async fn send_get_many(
         &self,
         keys: Vec<Bytes>,
         query: &str,
+        consistency: Consistency,
     ) -> Result<Vec<Option<Item>>, Error> {
         if keys.is_empty() {
             return Ok(Vec::new());
         }
         let body = serde_json::to_vec(&GetManyBody::of(&keys)).unwrap_or_default();
-        let request = Request(Call {
+        let call = Call {
             method: Method::POST,
             body: body.into(),
             ..Call::get(format!("/get?{query}"))
-        });
-        let answers = self.call(&request).await?;
+        };
+        let takes_snapshot = consistency == Consistency::Linearizable;
+        let (endpoint, answer) = self
+            .call(&RangeRead {
+                call,
+                takes_snapshot,
+            })
+            .await?;
+        let answers = parse_values(&answer.body).map_err(|error| foreign(&endpoint, error))?;
         if answers.len() != keys.len() {
             let why = format!("{} results for {} keys", answers.len(), keys.len());
             return Err(foreign("a node", why));
@@ -77,25 +82,9 @@ impl Client {
     }
 }
 
-impl Rpc for Request {
-    type Output = Vec<StepAnswer>;
-
-    fn target(&self) -> Target {
-        self.0.target
-    }
-
-    fn is_write(&self) -> bool {
-        false
-    }
-
-    fn http(&self) -> Call {
-        self.0.clone()
-    }
-
-    fn of_http(_endpoint: &str, answer: Answer) -> Result<Self::Output, String> {
-        let body: Result<ValuesBody, _> = serde_json::from_slice(&answer.body);
-        body.map_err(|why| why.to_string())?.into_responses()
-    }
+fn parse_values(body: &[u8]) -> Result<Vec<StepAnswer>, String> {
+    let body: Result<ValuesBody, _> = serde_json::from_slice(body);
+    body.map_err(|error| error.to_string())?.into_responses()
 }
 
 fn copy(keys: &[impl AsRef<[u8]>]) -> Vec<Bytes> {

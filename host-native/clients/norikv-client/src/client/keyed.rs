@@ -132,6 +132,16 @@ impl Rpc for Put<'_> {
     }
 }
 
+impl Get<'_> {
+    /// Release 0.1.3 rejects `per_group`, which for one key is the same as `linearizable`.
+    const fn consistency_word(&self) -> &'static str {
+        match self.consistency {
+            Consistency::PerGroup => Consistency::Linearizable.word(),
+            other => other.word(),
+        }
+    }
+}
+
 impl Rpc for Get<'_> {
     type Output = Option<(Bytes, Version)>;
 
@@ -149,7 +159,7 @@ impl Rpc for Get<'_> {
     }
 
     fn http(&self) -> Call {
-        let (url, consistency) = (key_url("/kv/", self.key), self.consistency.word());
+        let (url, consistency) = (key_url("/kv/", self.key), self.consistency_word());
         Call {
             target: self.target(),
             ..Call::get(format!("{url}&consistency={consistency}"))
@@ -165,7 +175,7 @@ impl Rpc for Get<'_> {
         (self.key.len() <= STREAMED_BYTES_MAX).then(|| {
             wire::Request::Get(wire::GetRequest {
                 key: Bytes::copy_from_slice(self.key),
-                consistency: self.consistency.word().to_owned(),
+                consistency: self.consistency_word().to_owned(),
             })
         })
     }

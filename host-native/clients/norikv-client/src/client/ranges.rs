@@ -4,13 +4,16 @@
 //! the deletion may remove, so a late duplicate of a request removes nothing newer.
 
 use hyper::Method;
-use norikv_api::{ErrorBody, KeyCountBody, KeyRange, RangeDeletedBody, check_deletion_start};
+use norikv_api::{
+    ErrorBody, KeyCountBody, KeyRange, ONE_SNAPSHOT, RangeDeletedBody, check_deletion_start,
+};
 use norikv_protocol::Consistency;
 use norikv_types::{Applied, ErrorKind};
 
 use super::attempts::Rpc;
 use super::idempotency::IdempotencyKey;
 use super::query::{flag, parameter, range_query};
+use super::range_read::{RangeRead, Restarts, consistency_word};
 use super::{Call, Client, DeleteRangeOptions, foreign, timeout_ms_within};
 use crate::Error;
 use crate::exchange::Answer;
@@ -26,6 +29,8 @@ pub struct RangeDeletion {
     continuation: Option<String>,
     more: bool,
     deleted: Deleted,
+    /// Those of a dry run.
+    restarts: Restarts,
 }
 
 /// How many keys a range deletion removed, or would remove in a dry run.
@@ -39,24 +44,24 @@ pub struct Deleted {
 }
 
 /// One request of a deletion. It has an idempotency key exactly if it removes keys.
-struct Request(Call);
+struct Request {
+    call: Call,
+    takes_snapshot: bool,
+}
 
 impl Client {
-    /// Counts the keys of `range`. A key that is written or removed meanwhile may or may not count.
+    /// Counts the keys of `range`. A linearizable count is that of one point in time. At other levels,
+    /// and below cluster version 7, a key that is written or removed meanwhile may or may not count.
     /// The client's timeout applies to each request, not to the whole.
     ///
     /// # Errors
-    /// See [`Error`].
+    /// See [`Error`]; `snapshot_lost` only if several counts in a row lose their snapshot.
     pub async fn count(&self, range: &KeyRange, consistency: Consistency) -> Result<u64, Error> {
-        let (mut count, mut continuation) = (0, None);
+        let mut restarts = Restarts::default();
         loop {
-            let query = self.walk_query(range, continuation.as_deref());
-            let call = Call::get(format!("/count?{query}&consistency={}", consistency.word()));
-            let body: KeyCountBody = self.call_json(&call).await?;
-            count += body.count;
-            continuation = body.continuation;
-            if continuation.is_none() {
-                return Ok(count);
+            match self.count_once(range, consistency).await {
+                Err(error) if restarts.allow(&error) => {}
+                count => return count,
             }
         }
     }
@@ -91,10 +96,47 @@ impl Client {
                 keys: 0,
                 exact: true,
             },
+            restarts: Restarts::default(),
         }
     }
 
-    fn walk_query(&self, range: &KeyRange, continuation: Option<&str>) -> String {
+    async fn count_once(&self, range: &KeyRange, consistency: Consistency) -> Result<u64, Error> {
+        let is_strict = consistency == Consistency::Linearizable;
+        let (mut count, mut continuation) = (0, None);
+        loop {
+            let takes_snapshot = is_strict && continuation.is_none();
+            let query = self.walk_query(range, continuation.as_deref(), takes_snapshot);
+            let level = consistency_word(consistency);
+            let mut call = Call::get(format!("/count?{query}&consistency={level}"));
+            if is_strict {
+                call.headers.push(("prefer", ONE_SNAPSHOT.to_owned()));
+            }
+            let (endpoint, answer) = self
+                .call(&RangeRead {
+                    call,
+                    takes_snapshot,
+                })
+                .await?;
+            let body: KeyCountBody = serde_json::from_slice(&answer.body)
+                .map_err(|error| foreign(&endpoint, error.to_string()))?;
+            count += body.count;
+            continuation = body.continuation;
+            if continuation.is_none() {
+                return Ok(count);
+            }
+        }
+    }
+
+    fn walk_query(
+        &self,
+        range: &KeyRange,
+        continuation: Option<&str>,
+        takes_snapshot: bool,
+    ) -> String {
+        if takes_snapshot {
+            // Each attempt adds its own timeout.
+            return range_query(&range.prefix, &range.bounds);
+        }
         // The node must return its progress before the client gives up the attempt.
         let timeout = self.config().attempt_timeout.min(self.config().timeout);
         format!(
@@ -108,7 +150,8 @@ impl Client {
 
 impl RangeDeletion {
     /// Sends the next request, and returns whether more are needed. After an error or a
-    /// cancellation, a further call goes on and keeps the count right.
+    /// cancellation, a further call goes on and keeps the count right. A dry run that loses its
+    /// snapshot counts again from zero, a few times.
     ///
     /// # Errors
     /// See [`Error`]; `invalid` for a range that needs
@@ -123,7 +166,13 @@ impl RangeDeletion {
         if self.more {
             let request = self.next_request();
             let answer = self.client.call(&request).await;
-            let body = answer.map_err(|error| self.interrupted(error))?;
+            let body = match answer {
+                Err(error) if self.options.dry_run && self.restarts.allow(&error) => {
+                    (self.continuation, self.deleted.keys) = (None, 0);
+                    return Ok(true);
+                }
+                answer => answer.map_err(|error| self.interrupted(error))?,
+            };
             self.idempotency_key.was_sent = false;
             self.deleted.keys += body.deleted;
             self.deleted.exact &= body.exact;
@@ -145,9 +194,10 @@ impl RangeDeletion {
     fn next_request(&mut self) -> Request {
         let DeleteRangeOptions { all, dry_run } = self.options;
         let prepare = self.continuation.is_none() && !dry_run;
-        let mut query = self
-            .client
-            .walk_query(&self.range, self.continuation.as_deref());
+        let takes_snapshot = self.continuation.is_none() && dry_run;
+        let mut query =
+            self.client
+                .walk_query(&self.range, self.continuation.as_deref(), takes_snapshot);
         query.extend([
             flag("all", all),
             flag("dry_run", dry_run),
@@ -155,14 +205,19 @@ impl RangeDeletion {
         ]);
         let mut call = Call::get(format!("/kv?{query}"));
         call.method = Method::DELETE;
-        if !prepare && !dry_run {
+        if dry_run {
+            call.headers.push(("prefer", ONE_SNAPSHOT.to_owned()));
+        } else if !prepare {
             if !self.idempotency_key.was_sent {
                 self.idempotency_key.reset_age();
             }
             call.idempotency_key = Some(self.idempotency_key.clone());
             self.idempotency_key.was_sent = true;
         }
-        Request(call)
+        Request {
+            call,
+            takes_snapshot,
+        }
     }
 
     /// Turns the error of one request into that of the deletion.
@@ -198,15 +253,19 @@ impl Rpc for Request {
     type Output = RangeDeletedBody;
 
     fn target(&self) -> Target {
-        self.0.target
+        self.call.target
     }
 
     fn is_write(&self) -> bool {
-        self.0.idempotency_key.is_some()
+        self.call.idempotency_key.is_some()
+    }
+
+    fn takes_snapshot(&self) -> bool {
+        self.takes_snapshot
     }
 
     fn http(&self) -> Call {
-        self.0.clone()
+        self.call.clone()
     }
 
     fn of_http(_endpoint: &str, answer: Answer) -> Result<RangeDeletedBody, String> {

@@ -1,32 +1,49 @@
 //! Scans page by page, and watches that continue from a scan.
 //!
-//! **Invariant: a scan and the watch after it show every change exactly once.** The pages are read
-//! at different times. The watch therefore starts at the first page's log position in each group,
-//! and skips events that later pages already include. To do so, it keeps the positions of all pages
-//! until it has advanced past them.
+//! **Invariant: a scan that began on a snapshot returns no page from another state.**
+//!
+//! **Invariant: a scan and the watch after it show every change exactly once.** Without a snapshot,
+//! the pages are read at different times. The watch therefore starts at the first page's log position
+//! in each group, and skips events that later pages already include. To do so, it keeps the positions
+//! of all pages until it has advanced past them.
+
+mod pin;
 
 use bytes::Bytes;
 use norikv_api::{
-    CURSOR, CURSOR_IN_BODY, ItemBody, KeyBody, WatchLine, cursor, items, scan_cursor,
+    CURSOR, CURSOR_IN_BODY, ErrorBody, ItemBody, KeyBody, ONE_SNAPSHOT, SNAPSHOT, WatchLine,
+    cursor, items, scan_cursor,
 };
-use norikv_protocol::{Consistency, Item, Listing, Page, WatchEvent};
-use norikv_types::{GroupId, LogIndex};
+use norikv_protocol::{Consistency, Continuity, Item, Listing, Page, WatchEvent};
+use norikv_types::{ErrorKind, GroupId, LogIndex};
 use serde::de::DeserializeOwned;
 
+use self::pin::Pin;
 use super::query::{flag, parameter, range_query};
+use super::range_read::{RangeRead, Restarts, consistency_word};
 use super::{Call, Client, Watch, foreign};
 use crate::Error;
 use crate::exchange::Answer;
 
 /// A paginated scan of the keys that begin with a prefix.
+///
+/// All pages of a linearizable scan show one snapshot. A task renews it for as long as the scan
+/// exists, and releases it when the scan is dropped. That task needs a running Tokio runtime: a
+/// single-threaded one that is blocked for a minute loses the snapshot.
 #[derive(Debug)]
 pub struct Scan {
     client: Client,
     prefix: Vec<u8>,
     consistency: Consistency,
     listing: Listing,
-    after: Option<Bytes>,
+    /// The `cursor` of the next request, ready for a query string.
+    cursor: Option<String>,
     more: bool,
+    /// How many more items the caller wants.
+    wanted: u64,
+    /// Whether the first page was read from a snapshot; `None` before it.
+    is_snapshot: Option<bool>,
+    pin: Option<Pin>,
     scanned: ScannedRanges,
 }
 
@@ -58,54 +75,32 @@ impl Client {
             prefix: prefix.to_vec(),
             consistency,
             listing: Listing::default(),
-            after: None,
+            cursor: None,
             more: true,
+            wanted: u64::MAX,
+            is_snapshot: None,
+            pin: None,
             scanned: ScannedRanges::default(),
         }
     }
+}
 
-    pub(super) async fn scan_page(
-        &self,
-        prefix: &[u8],
-        listing: &Listing,
-        after: Option<&[u8]>,
-        limit: u32,
-        consistency: Consistency,
-    ) -> Result<Page, Error> {
-        let mut query = format!(
-            "/kv?{}&limit={limit}&consistency={}",
-            range_query(prefix, &listing.bounds),
-            consistency.word()
-        );
-        if let Some(key) = after {
-            query += &format!("&cursor={}", scan_cursor::plain(key));
-        }
-        query += &parameter("delimiter", listing.delimiter.as_deref());
-        query += &flag("keys_only", listing.keys_only);
-        query += &flag("reverse", listing.reverse);
-        let mut call = Call::get(query);
-        call.headers.push(("accept", items::MEDIA_TYPE.to_owned()));
-        call.headers.push(("prefer", CURSOR_IN_BODY.to_owned()));
-        let (endpoint, mut answer) = self.call(&call).await?;
-        let cursor = take_cursor(&mut answer);
-        let media_type = answer.headers.get("content-type");
-        let items = if media_type.is_some_and(|it| it == items::MEDIA_TYPE) {
-            items::decode(answer.body)
-        } else if listing.has_values() {
-            parse_lines(&answer.body, ItemBody::into_item)
-        } else {
-            parse_lines(&answer.body, KeyBody::into_item)
-        };
-        let items = items.map_err(|why| foreign(&endpoint, why))?;
-        let cursor = cursor.ok_or_else(|| "a scan page without a watch cursor".to_owned());
-        Ok(Page {
-            items,
-            more: answer.headers.contains_key(CURSOR),
-            cursor: cursor
-                .and_then(|text| cursor::parse(&text))
-                .map_err(|why| foreign(&endpoint, why))?,
-        })
-    }
+/// The items and positions in a response to a scan.
+fn parse_page(mut answer: Answer, listing: &Listing) -> Result<Page, String> {
+    let cursor = take_cursor(&mut answer);
+    let media_type = answer.headers.get("content-type");
+    let items = if media_type.is_some_and(|media_type| media_type == items::MEDIA_TYPE) {
+        items::decode(answer.body)
+    } else if listing.has_values() {
+        parse_lines(&answer.body, ItemBody::into_item)
+    } else {
+        parse_lines(&answer.body, KeyBody::into_item)
+    };
+    Ok(Page {
+        items: items?,
+        more: answer.headers.contains_key(CURSOR),
+        cursor: cursor::parse(&cursor.ok_or("a scan page without a watch cursor")?)?,
+    })
 }
 
 /// Removes the watch cursor from the first line of a page.
@@ -140,9 +135,24 @@ impl Scan {
     #[must_use]
     pub fn after(mut self, key: impl Into<Bytes>) -> Self {
         let key = key.into();
-        self.after = Some(key.clone());
+        self.cursor = Some(scan_cursor::plain(&key));
         self.scanned.start_after = Some(key);
         self
+    }
+
+    /// Ends the scan after `count` items. If the first page asks for them all, the cluster does not
+    /// have to keep a snapshot.
+    #[must_use]
+    pub const fn with_limit(mut self, count: u64) -> Self {
+        self.wanted = count;
+        self
+    }
+
+    /// Whether all pages show one point in time. This is false before the first page, for a
+    /// scan that is not linearizable, and below cluster version 7.
+    #[must_use]
+    pub const fn is_snapshot(&self) -> bool {
+        matches!(self.is_snapshot, Some(true))
     }
 
     /// Whether there are keys after the last page; true before the first.
@@ -155,27 +165,26 @@ impl Scan {
     /// page may be asked for again.
     ///
     /// # Errors
-    /// See [`Error`].
+    /// See [`Error`]. After `snapshot_lost`, discard the earlier pages and start a new scan.
     pub async fn next(&mut self, limit: u32) -> Result<Option<Vec<Item>>, Error> {
-        if !self.more {
+        if !self.more || self.wanted == 0 {
             return Ok(None);
         }
-        let page = self
-            .client
-            .scan_page(
-                &self.prefix,
-                &self.listing,
-                self.after.as_deref(),
-                limit,
-                self.consistency,
-            )
-            .await?;
-        self.more = page.more;
+        let limit = u32::try_from(self.wanted).map_or(limit, |wanted| wanted.min(limit));
+        let page = self.read_page(limit).await?;
         // A page that is followed by more is never empty.
-        self.after = page.items.last().map(|item| item.key.clone());
-        let end = self.after.clone().filter(|_| page.more);
-        self.scanned.add(end, page.cursor);
+        let end = page.items.last().filter(|_| page.more);
+        self.scanned
+            .add(end.map(|item| item.key.clone()), page.cursor);
         Ok(Some(page.items))
+    }
+
+    /// Like dropping the scan, but waits up to 200 ms for the release of its snapshot. Use it if the
+    /// runtime is about to end.
+    pub async fn close(self) {
+        if let Some(pin) = self.pin {
+            pin.release().await;
+        }
     }
 
     /// Returns a cursor from which another client can watch. It is empty before the first page is
@@ -211,6 +220,76 @@ impl Scan {
             watch.scanned = self.scanned;
         }
         watch
+    }
+
+    /// Reads the next page, and moves past it. The scan is unchanged after an error.
+    pub(super) async fn read_page(&mut self, limit: u32) -> Result<Page, Error> {
+        let (request, mut restarts) = (self.request(limit), Restarts::default());
+        let (endpoint, answer) = loop {
+            match self.client.call(&request).await {
+                Err(error) if self.is_snapshot.is_none() && restarts.allow(&error) => {}
+                response => break response?,
+            }
+        };
+        let header = |name| answer.headers.get(name).and_then(|text| text.to_str().ok());
+        let is_same = header(SNAPSHOT) == Some(Continuity::Same.word());
+        let has_snapshot = is_same || header(SNAPSHOT) == Some(Continuity::New.word());
+        if self.is_snapshot() && !is_same {
+            // The node continues on another snapshot if a proxy has removed `Prefer`.
+            let reason = "the page is not from the snapshot on which the scan began";
+            return Err(ErrorBody::rejected(ErrorKind::SnapshotLost, reason).into());
+        }
+        let cursor = header(CURSOR).map(str::to_owned);
+        let page = parse_page(answer, &self.listing).map_err(|error| foreign(&endpoint, error))?;
+        if page.more && cursor.is_none() {
+            return Err(foreign(&endpoint, "a scan cursor that is not ASCII"));
+        }
+
+        // A full first page is pinned only if the request asks for that.
+        let is_pinned =
+            has_snapshot && (self.is_strict(limit) || page.items.len() < limit as usize);
+        match (self.pin.take(), cursor.clone()) {
+            (Some(pin), Some(cursor)) => self.pin.insert(pin).advance(cursor),
+            (Some(pin), None) => pin.finish(),
+            (None, Some(cursor)) if is_pinned => self.pin = Some(Pin::new(&self.client, cursor)),
+            (None, _) => {}
+        }
+        self.wanted = self.wanted.saturating_sub(page.items.len() as u64);
+        self.is_snapshot.get_or_insert(has_snapshot);
+        (self.cursor, self.more) = (cursor, page.more);
+        Ok(page)
+    }
+
+    fn request(&self, limit: u32) -> RangeRead {
+        let mut query = format!(
+            "/kv?{}&limit={limit}&consistency={}",
+            range_query(&self.prefix, &self.listing.bounds),
+            consistency_word(self.consistency)
+        );
+        if let Some(cursor) = &self.cursor {
+            query += &format!("&cursor={cursor}");
+        }
+        query += &parameter("delimiter", self.listing.delimiter.as_deref());
+        query += &flag("keys_only", self.listing.keys_only);
+        query += &flag("reverse", self.listing.reverse);
+        let preferences = if self.is_strict(limit) {
+            format!("{CURSOR_IN_BODY}, {ONE_SNAPSHOT}")
+        } else {
+            CURSOR_IN_BODY.to_owned()
+        };
+        let mut call = Call::get(query);
+        call.headers.push(("accept", items::MEDIA_TYPE.to_owned()));
+        call.headers.push(("prefer", preferences));
+        RangeRead {
+            call,
+            takes_snapshot: self.consistency == Consistency::Linearizable && !self.is_snapshot(),
+        }
+    }
+
+    /// Whether the request for a page of `limit` items asks for one snapshot over all pages.
+    fn is_strict(&self, limit: u32) -> bool {
+        let is_only_page = self.is_snapshot.is_none() && u64::from(limit) >= self.wanted;
+        self.consistency == Consistency::Linearizable && !is_only_page
     }
 }
 

@@ -1,7 +1,8 @@
 //! Cuts of the cluster, and the keys of a prefix at one moment.
 //!
-//! A scan reads its pages at different positions. A watch runs beside it, and then brings every key
-//! to the positions of one cut.
+//! From cluster version 7 on, a linearizable scan is a snapshot. The rest of this is for older
+//! clusters. There a scan reads its pages at different positions. A watch runs beside it, and then
+//! brings every key to the positions of one cut.
 //!
 //! If no key changes between two probes, the second shows one moment, and nothing is
 //! paused. A prefix that keeps changing needs [`Cut::Moment`].
@@ -26,7 +27,8 @@ use norikv_types::{ErrorKind, GroupId, LogIndex};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::attempts::Rpc;
-use super::{Call, Client, Watch, Watched, foreign, timeout_ms_within};
+use super::range_read::Restarts;
+use super::{Call, Client, Scan, Watch, Watched, foreign, timeout_ms_within};
 use crate::Error;
 use crate::exchange::Answer;
 use crate::routes::Target;
@@ -82,51 +84,76 @@ impl Client {
 
     /// The keys that begin with `prefix` at one moment during the call, in byte order. They show no
     /// half of a transaction, and must fit into memory. If they keep changing, the cluster pauses
-    /// its writes briefly. The client's timeout applies to each request, not to the whole.
+    /// writes briefly. The client's timeout applies to each request, not to the whole.
     ///
     /// # Errors
-    /// See [`Error`]; `timed_out` if the keys keep changing and the
-    /// token has prefixes; `compacted` if the nodes forget changes faster than the client reads.
+    /// See [`Error`]; `snapshot_lost` only if several scans in a row lose their snapshot. Below
+    /// cluster version 7: `timed_out` if the keys keep changing and the token has prefixes;
+    /// `compacted` if the nodes forget changes faster than the client reads.
     pub async fn snapshot(&self, prefix: &[u8]) -> Result<Vec<Item>, Error> {
-        for _ in 1..SCANS_MAX {
+        let (mut restarts, mut scans) = (Restarts::default(), 1);
+        loop {
             match self.try_snapshot(prefix).await {
-                Err(Error::Refused(body)) if body.code == ErrorKind::Compacted => {}
+                Err(Error::Refused(body))
+                    if body.code == ErrorKind::Compacted && scans < SCANS_MAX =>
+                {
+                    scans += 1;
+                }
+                Err(error) if restarts.allow(&error) => {}
                 result => return result,
             }
         }
-        self.try_snapshot(prefix).await
     }
 
     async fn try_snapshot(&self, prefix: &[u8]) -> Result<Vec<Item>, Error> {
-        let mut replica = Replica::scan(self, prefix).await?;
-        let probe = Cut::Probe(Bytes::copy_from_slice(prefix));
+        let mut scan = self.scan_all(prefix, Consistency::Linearizable);
+        let mut items = scan.next(PAGE_ITEMS).await?.unwrap_or_default();
+        if !scan.is_snapshot() {
+            return Replica::scan(self, prefix, scan, items)
+                .await?
+                .into_snapshot()
+                .await;
+        }
+        while let Some(page) = scan.next(PAGE_ITEMS).await? {
+            items.extend(page);
+        }
+        Ok(items)
+    }
+}
+
+impl<'a> Replica<'a> {
+    /// Brings the replica to one moment, and returns its items.
+    async fn into_snapshot(mut self) -> Result<Vec<Item>, Error> {
+        let probe = Cut::Probe(Bytes::copy_from_slice(self.prefix));
         for _ in 0..ROUNDS_MAX {
             // The watch comes after both probes, so that its delay does not count as busy time.
-            let first = replica.take_cut(&probe).await?;
-            let second = replica.take_cut(&probe).await?;
-            let newest = replica.advance(&second).await?;
+            let first = self.take_cut(&probe).await?;
+            let second = self.take_cut(&probe).await?;
+            let newest = self.advance(&second).await?;
             let has_event = first
                 .iter()
                 .any(|at| newest.get(&at.group) > Some(&at.index));
             // An expiry has no event, but another client may have seen it and acted on it.
             let expires = |item: &Item| is_alive(item, &first) && !is_alive(item, &second);
-            if !has_event && !replica.items.values().any(expires) {
-                return Ok(replica.into_items(&second));
+            if !has_event && !self.items.values().any(expires) {
+                return Ok(self.into_items(&second));
             }
         }
-        let moment = replica
+        let moment = self
             .take_cut(&Cut::Moment)
             .await
             .map_err(explain_forbidden)?;
-        replica.advance(&moment).await?;
-        Ok(replica.into_items(&moment))
+        self.advance(&moment).await?;
+        Ok(self.into_items(&moment))
     }
-}
 
-impl<'a> Replica<'a> {
-    async fn scan(client: &'a Client, prefix: &'a [u8]) -> Result<Self, Error> {
-        let mut scan = client.scan_all(prefix, Consistency::Linearizable);
-        let mut scanned = scan.next(PAGE_ITEMS).await?.unwrap_or_default();
+    /// Reads the rest of `scan`, whose first page is `scanned`.
+    async fn scan(
+        client: &'a Client,
+        prefix: &'a [u8],
+        mut scan: Scan,
+        mut scanned: Vec<Item>,
+    ) -> Result<Self, Error> {
         let position = cursor::parse(&scan.cursor()).unwrap_or_default();
         if position.is_empty() {
             return Err(foreign("a node", "a scan page without positions"));

@@ -70,7 +70,7 @@ async fn interrupted_deletion_names_its_keys_and_goes_on_as_a_retry() {
     assert_eq!(error.applied(), Applied::Unknown);
     assert!(error.to_string().contains("removed 5 keys"), "{error}");
     assert!(!deletion.deleted().exact);
-    let key = deletion.next_request().0.idempotency_key.unwrap();
+    let key = deletion.next_request().call.idempotency_key.unwrap();
     assert!(key.age_ms(false, Duration::from_secs(1)) > Some(0));
     assert!(!deletion.advance().await.unwrap());
     assert_eq!(
@@ -89,4 +89,46 @@ async fn count_adds_up_its_requests() {
     let count = client.count(&KeyRange::default(), Consistency::Lease).await;
     assert_eq!(count.unwrap(), 7);
     assert!(node.requests()[1].contains("&continuation=A"));
+}
+
+#[tokio::test]
+async fn count_and_dry_run_start_again_after_losing_their_snapshot() {
+    let lost = Reply::failure(&Failure::rejected(ErrorKind::SnapshotLost, "gone"));
+    let (node, client) = start(vec![
+        Reply::text(&[r#"{"count":5,"continuation":"A"}"#]),
+        lost.clone(),
+        Reply::text(&[r#"{"count":2}"#]),
+        deleted(5, true, Some("A")),
+        lost,
+        deleted(3, true, None),
+    ])
+    .await;
+    let (range, dry_run) = (
+        KeyRange::prefix("a"),
+        DeleteRangeOptions::default().with_dry_run(true),
+    );
+    assert_eq!(
+        client
+            .count(&range, Consistency::Linearizable)
+            .await
+            .unwrap(),
+        2
+    );
+    assert_eq!(client.delete_range(&range, dry_run).await.unwrap().keys, 3);
+    for (nth, request) in node.requests().iter().enumerate() {
+        assert_eq!(node.header(nth, "prefer").as_deref(), Some(ONE_SNAPSHOT));
+        assert_eq!(request.contains("continuation"), nth % 3 == 1, "{request}");
+        assert!(request.contains("&timeout_ms="), "{request}");
+    }
+}
+
+#[tokio::test]
+async fn count_that_keeps_losing_its_snapshot_fails() {
+    let lost = Reply::failure(&Failure::rejected(ErrorKind::SnapshotLost, "gone"));
+    let (node, client) = start(vec![lost; 9]).await;
+    let count = client
+        .count(&KeyRange::default(), Consistency::Linearizable)
+        .await;
+    assert!(matches!(count, Err(Error::Refused(body)) if body.code == ErrorKind::SnapshotLost));
+    assert_eq!(node.requests().len(), 4);
 }

@@ -1,5 +1,6 @@
-use norikv_api::CURSOR;
-use norikv_protocol::Change;
+use std::time::Duration;
+
+use norikv_protocol::{Change, Failure};
 use norikv_types::{Term, Version};
 
 use super::super::fake::{FakeNode, Reply};
@@ -171,4 +172,154 @@ async fn scan_resumes_after_key_and_reports_whether_more_follow() {
     );
     // Nothing was read of what lies before it.
     assert!(scan.scanned.includes(&event(0, "c", 4)) && !scan.scanned.includes(&event(0, "b", 4)));
+}
+
+/// A page of one key from a snapshot, with the cursor `next`.
+fn snapshot_page(key: &str, continuity: &str, next: Option<&str>) -> Reply {
+    let reply = page(&[key], &[4], false).with(SNAPSHOT, continuity);
+    next.into_iter()
+        .fold(reply, |reply, next| reply.with(CURSOR, next))
+}
+
+fn accepted() -> Reply {
+    Reply::text(&[]).with_status(202)
+}
+
+fn lost() -> Reply {
+    Reply::failure(&Failure::rejected(ErrorKind::SnapshotLost, "gone"))
+}
+
+async fn start(replies: Vec<Reply>) -> (FakeNode, Client) {
+    let node = FakeNode::start(replies).await;
+    let client = Client::new(Config::new([node.address.clone()]));
+    (node, client)
+}
+
+fn is_strict(node: &FakeNode, nth: usize) -> bool {
+    node.header(nth, "prefer").unwrap().contains(ONE_SNAPSHOT)
+}
+
+#[tokio::test]
+async fn idle_scan_renews_its_latest_cursor_and_releases_it_when_dropped() {
+    let (node, client) = start(vec![
+        snapshot_page("a", "new", Some("A")),
+        snapshot_page("b", "same", Some("B")),
+        accepted(),
+        accepted(),
+        accepted(),
+    ])
+    .await;
+    let mut scan = client.scan_all(b"", Consistency::Linearizable);
+    scan.next(1).await.unwrap();
+    scan.next(1).await.unwrap();
+    assert!(scan.is_snapshot() && is_strict(&node, 0) && is_strict(&node, 1));
+    assert!(node.requests()[1].ends_with("&cursor=A"));
+    assert_eq!(node.request_line(2).await, "PUT /snapshot?cursor=B");
+    assert_eq!(node.request_line(3).await, "PUT /snapshot?cursor=B");
+    drop(scan);
+    assert_eq!(node.request_line(4).await, "DELETE /snapshot?cursor=B");
+}
+
+#[tokio::test]
+async fn scan_of_an_older_cluster_has_nothing_to_renew() {
+    let (_node, client) = start(vec![page(&["a"], &[4], true)]).await;
+    let mut scan = client.scan_all(b"", Consistency::Linearizable);
+    scan.next(1).await.unwrap();
+    assert!(!scan.is_snapshot() && scan.pin.is_none());
+}
+
+#[tokio::test]
+async fn page_that_covers_the_limit_pins_nothing() {
+    let (node, client) = start(vec![snapshot_page("a", "new", Some("A")); 2]).await;
+    let mut scan = client
+        .scan_all(b"", Consistency::Linearizable)
+        .with_limit(1);
+    assert!(scan.next(9).await.unwrap().is_some() && scan.next(9).await.unwrap().is_none());
+    assert!(scan.has_more() && scan.pin.is_none());
+    client
+        .scan(b"", None, 1, Consistency::Linearizable)
+        .await
+        .unwrap();
+    assert!(!is_strict(&node, 0) && !is_strict(&node, 1));
+}
+
+#[tokio::test]
+async fn scan_fails_rather_than_continue_on_another_state() {
+    for second in [
+        lost(),
+        snapshot_page("b", "new", None),
+        page(&["b"], &[4], false),
+    ] {
+        let (_node, client) = start(vec![snapshot_page("a", "new", Some("A")), second]).await;
+        let mut scan = client.scan_all(b"", Consistency::Linearizable);
+        scan.next(1).await.unwrap();
+        let error = scan.next(1).await.unwrap_err();
+        assert!(
+            matches!(&error, Error::Refused(body) if body.code == ErrorKind::SnapshotLost),
+            "{error}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn per_group_is_sent_as_follower() {
+    let (node, client) = start(vec![page(&["a"], &[4], false)]).await;
+    client
+        .scan_all(b"", Consistency::PerGroup)
+        .next(1)
+        .await
+        .unwrap();
+    assert_eq!(
+        node.requests(),
+        ["/kv?prefix=&limit=1&consistency=follower"]
+    );
+    assert!(!is_strict(&node, 0));
+}
+
+#[tokio::test]
+async fn snapshot_is_a_plain_scan_that_starts_again_if_it_is_lost() {
+    // The lost scan's release and the new scan arrive in either order, so both get the last page.
+    let last = snapshot_page("z", "new", None);
+    let (_node, client) = start(vec![
+        snapshot_page("a", "new", Some("A")),
+        lost(),
+        last.clone(),
+        last,
+    ])
+    .await;
+    let items = client.snapshot(b"").await.unwrap();
+    assert_eq!(
+        Vec::from_iter(items.into_iter().map(|item| item.key)),
+        ["z"]
+    );
+}
+
+#[tokio::test]
+async fn first_page_may_outlast_an_attempt_while_its_node_responds_to_probes() {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let mut config = Config::new([listener.local_addr().unwrap().to_string()]);
+    // Attempts of 0.5, 1 and 1.5 s would all be cut off.
+    (config.attempt_timeout, config.timeout) = (Duration::from_millis(500), Duration::from_secs(3));
+    tokio::spawn(async move {
+        while let Ok((mut stream, _)) = listener.accept().await {
+            tokio::spawn(async move {
+                // Closing with unread bytes would reset the connection.
+                let mut request = Vec::with_capacity(4_096);
+                stream.read_buf(&mut request).await?;
+                if request.starts_with(b"GET /kv") {
+                    tokio::time::sleep(Duration::from_secs(2)).await;
+                }
+                let body = page(&[], &[4], false).chunks.concat();
+                let response = format!("HTTP/1.1 200 OK\r\nconnection: close\r\n\r\n{body}");
+                stream.write_all(response.as_bytes()).await
+            });
+        }
+    });
+    let client = Client::new(config);
+    client
+        .scan(b"", None, 1, Consistency::Linearizable)
+        .await
+        .unwrap();
 }
