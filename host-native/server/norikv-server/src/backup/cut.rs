@@ -1,6 +1,6 @@
 //! Asks the cluster for the positions at which a backup ends.
 //!
-//! **Invariant: no transaction is half done at these positions.**
+//! **Invariant: the cluster was at all these positions at one moment.**
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -23,7 +23,7 @@ use crate::output;
 pub(crate) enum CutKind {
     /// The cluster was at all of them at one moment.
     Moment,
-    /// No transaction is half done at them.
+    /// No transaction is half done at them. Only manifests of releases up to 0.1.3 have this kind.
     WholeTransactions,
     /// Each group was read on its own, as in a backup without native keys or of a release before 0.1.1.
     /// This promises least, so it also stands for unknown kinds.
@@ -35,14 +35,10 @@ pub(crate) enum CutKind {
 /// Where a backup ends.
 #[derive(Debug)]
 pub(super) struct End {
-    pub(super) kind: CutKind,
     pub(super) positions: Positions,
     /// The time of each group at its position.
     pub(super) times: BTreeMap<GroupId, WallMs>,
 }
-
-/// The cuts to ask for, each until this long after the first question.
-pub(super) type Schedule = [(Cut, Duration)];
 
 /// The outcome of one question.
 enum Attempt {
@@ -56,32 +52,26 @@ enum Attempt {
 pub(super) async fn cut<S: Sink>(
     client: &Client,
     changes: &mut Changes<S>,
-    schedule: &Schedule,
 ) -> Result<(Vec<S::Run>, End)> {
-    let once = async |wanted: &Cut, deadline| attempt(client, changes, wanted, deadline).await;
-    let end = keep_asking(schedule, once).await?;
+    let once = async |deadline| attempt(client, changes, deadline).await;
+    let end = keep_asking(CUT_TIMEOUT, once).await?;
     changes.catch_up(&end.positions).await?;
     Ok((changes.collector.close().await?, end))
 }
 
 async fn keep_asking(
-    schedule: &Schedule,
-    mut attempt: impl AsyncFnMut(&Cut, Instant) -> Result<Attempt>,
+    timeout: Duration,
+    mut attempt: impl AsyncFnMut(Instant) -> Result<Attempt>,
 ) -> Result<End> {
     let (start, mut last) = (Instant::now(), None);
-    for (wanted, until) in schedule {
-        loop {
-            match attempt(wanted, start + *until).await? {
-                Attempt::Found(end) => return Ok(end),
-                Attempt::Again(reason) => last = reason.or(last),
-            }
-            if start.elapsed() >= *until {
-                break;
-            }
+    while start.elapsed() < timeout {
+        match attempt(start + timeout).await? {
+            Attempt::Found(end) => return Ok(end),
+            Attempt::Again(reason) => last = reason.or(last),
         }
     }
     bail!(
-        "the cluster did not provide a consistent cut within {} s; run `norikv doctor` to check for leaderless groups and old locks; last error: {}",
+        "the cluster did not provide a point-in-time cut within {} s; run `norikv doctor` to check for leaderless groups and old locks; last error: {}",
         start.elapsed().as_secs(),
         last.map_or_else(
             || "no response".to_owned(),
@@ -94,10 +84,9 @@ async fn keep_asking(
 async fn attempt<S: Sink>(
     client: &Client,
     changes: &mut Changes<S>,
-    wanted: &Cut,
     deadline: Instant,
 ) -> Result<Attempt> {
-    let question = ask(client, wanted);
+    let question = ask(client);
     let error = match changes.hold_during(timeout_at(deadline, question)).await? {
         Some(Ok(Ok(end))) => {
             if changes.collector.split_at(&end.positions)? {
@@ -119,21 +108,16 @@ async fn attempt<S: Sink>(
     changes.during(pause).await
 }
 
-async fn ask(client: &Client, wanted: &Cut) -> Result<End> {
-    let mut cut = client.cut(wanted).await?;
+async fn ask(client: &Client) -> Result<End> {
+    let mut cut = client.cut(&Cut::Moment).await?;
     cut.sort_unstable_by_key(|at| at.group);
     Ok(End {
-        kind: match wanted {
-            Cut::Moment => CutKind::Moment,
-            Cut::WholeTransactions => CutKind::WholeTransactions,
-            _ => unreachable!("a backup cannot end at {wanted:?}"),
-        },
         positions: cut.iter().map(|at| (at.group, at.index)).collect(),
         times: cut.iter().map(|at| (at.group, at.time)).collect(),
     })
 }
 
-/// A cluster that is down also ends the watch, so that case does not wait for the whole schedule.
+/// A cluster that is down also ends the watch, so that case does not wait for the whole timeout.
 pub(super) fn is_transient(error: &anyhow::Error) -> bool {
     match error.downcast_ref() {
         Some(Error::Refused(body)) => body.code.remedy() == Remedy::Retry,
@@ -168,7 +152,7 @@ impl fmt::Display for CutKind {
 }
 
 /// How long a cut is asked for in all.
-pub(super) const CUT_TIMEOUT: Duration = Duration::from_secs(600);
+const CUT_TIMEOUT: Duration = Duration::from_secs(600);
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 
 #[cfg(test)]

@@ -4,16 +4,15 @@
 //! then collects the changes up to a new cut. If another one takes the number, it does both again.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
 use norikv_api::{ReportBody, cursor};
-use norikv_client::{Client, Cut};
+use norikv_client::Client;
 use norikv_types::{Term, Version};
 
 use super::changes::Changes;
 use super::coverage::Coverage;
-use super::cut::{CUT_TIMEOUT, CutKind, Schedule, cut};
+use super::cut::{CutKind, cut};
 use super::manifest::Manifest;
 use super::namespaces::SavedNamespace;
 use super::{Store, client_cas, names, now_ms, tokens};
@@ -63,7 +62,7 @@ pub(super) async fn publish(
         cursor: String::new(),
         branches: Vec::new(),
         lost_backups,
-        cut: CutKind::default(),
+        cut: CutKind::Moment,
         highest: base.map_or_else(|| Version::default().into(), |base| base.highest),
         time_ms: 0,
         runs: Vec::new(),
@@ -96,7 +95,7 @@ async fn add_changes(
     manifest: &mut Manifest,
     changes: &mut Changes,
 ) -> Result<()> {
-    let (runs, end) = cut(client, changes, SCHEDULE).await?;
+    let (runs, end) = cut(client, changes).await?;
     let mut seen = changes.collector.seen().clone();
     for (_, index) in &end.positions {
         seen.index(*index);
@@ -117,7 +116,6 @@ async fn add_changes(
     manifest.runs.extend(runs);
     manifest.cursor = cursor::format(&end.positions);
     manifest.branches = changes.branches().to_vec();
-    manifest.cut = end.kind;
     manifest.highest = seen.highest.into();
     manifest.time_ms = seen.replicated_time(client).await?;
     manifest.made_at_ms = now_ms();
@@ -155,10 +153,5 @@ pub(super) async fn store_manifest(store: &Store, manifest: &Manifest) -> Result
     Ok(true)
 }
 
-/// A backup that is not one moment is better than none.
-const SCHEDULE: &Schedule = &[
-    (Cut::Moment, Duration::from_secs(60)),
-    (Cut::WholeTransactions, CUT_TIMEOUT),
-];
 /// An attempt fails only if another backup ends during it.
 pub(super) const ATTEMPTS: u32 = 100;

@@ -1,16 +1,17 @@
-//! The keys of a prefix at one moment, gathered like a full backup.
+//! The keys of a prefix at one moment, gathered like a full backup. Only clusters below version 7
+//! need this: later ones serve a scan from one snapshot.
 //!
 //! The runs are temporary files without a name, so nothing stays behind however the process ends.
 
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result};
-use norikv_client::{Client, Cut};
+use norikv_client::Client;
 use norikv_placement::{Placement, shard_of};
 use norikv_types::{GroupId, WallMs};
 
 use super::Progress;
-use super::cut::{CUT_TIMEOUT, cut};
+use super::cut::cut;
 use super::gather::full_scan_with_retries;
 use super::merge::{Stack, take_next};
 use super::positions::read_position;
@@ -44,7 +45,7 @@ impl Snapshot {
         read_position(client).await.context("taking a snapshot")?;
         let sink = SpoolWriter::new();
         let mut changes = full_scan_with_retries(client, &sink, prefix, progress).await?;
-        let (runs, end) = cut(client, &mut changes, &[(Cut::Moment, CUT_TIMEOUT)]).await?;
+        let (runs, end) = cut(client, &mut changes).await?;
         Self::of(runs, end.times)
     }
 

@@ -4,26 +4,22 @@ use tokio::time::sleep_until;
 
 use super::*;
 
-const SCHEDULE: &Schedule = &[
-    (Cut::Moment, Duration::from_millis(10)),
-    (Cut::WholeTransactions, Duration::from_millis(20)),
-];
-
 fn rejection(kind: ErrorKind) -> Error {
     ErrorBody::rejected(kind, "").into()
 }
 
 #[tokio::test]
-async fn a_backup_without_a_moment_asks_for_whole_transactions_and_then_says_why_it_fails() {
-    let mut asked = Vec::new();
-    let attempt = async |wanted: &Cut, deadline| {
-        asked.push(wanted.clone());
-        sleep_until(deadline).await;
-        let is_first = *wanted == Cut::Moment;
-        Ok(Attempt::Again(is_first.then(|| anyhow!("group 3 is busy"))))
+async fn a_backup_without_a_moment_fails_and_says_why() {
+    let mut reasons = vec![anyhow!("group 3 is busy")];
+    let attempt = async |deadline| {
+        if reasons.is_empty() {
+            sleep_until(deadline).await;
+        }
+        Ok(Attempt::Again(reasons.pop()))
     };
-    let reason = keep_asking(SCHEDULE, attempt).await.unwrap_err();
-    assert_eq!(asked, [Cut::Moment, Cut::WholeTransactions]);
+    let reason = keep_asking(Duration::from_millis(100), attempt)
+        .await
+        .unwrap_err();
     assert!(
         reason.to_string().contains("last error: group 3 is busy"),
         "{reason}"
