@@ -268,6 +268,7 @@ impl From<Freshness> for Consistency {
     fn from(freshness: Freshness) -> Self {
         match freshness {
             Freshness::Linearizable => Self::Linearizable,
+            Freshness::PerGroup => Self::PerGroup,
             Freshness::Lease => Self::Lease,
             Freshness::Follower => Self::Follower,
             Freshness::StaleOk => Self::StaleOk,

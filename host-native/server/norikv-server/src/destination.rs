@@ -80,6 +80,22 @@ impl Destination {
         )
     }
 
+    /// Discards what was written. Returns false for a stream, whose reader may already have it.
+    pub(crate) fn restart(&mut self) -> io::Result<bool> {
+        let file = match self {
+            Self::Stream(_) => return Ok(false),
+            Self::InPlace {
+                is_truncated: false,
+                ..
+            } => return Ok(true),
+            Self::InPlace { file, .. } => file,
+            Self::Beside(replacement) => replacement.temporary.as_file_mut(),
+        };
+        file.set_len(0)?;
+        file.rewind()?;
+        Ok(true)
+    }
+
     /// Makes the export durable under its name.
     pub(crate) fn finish(mut self) -> Result<()> {
         self.flush()?;
@@ -202,3 +218,6 @@ fn sync_directory(directory: &Path) -> io::Result<()> {
 
 /// What a failure means for a file that could not be replaced by a rename.
 pub(crate) const INCOMPLETE: &str = "the file was overwritten in place and is incomplete";
+
+#[cfg(test)]
+mod tests;

@@ -3,13 +3,18 @@
 mod salvage;
 
 use std::io::Write;
+use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use bytes::Bytes;
-use norikv_client::{Client, Consistency};
+use norikv_client::{Client, Error, Item};
+use norikv_types::ErrorKind;
+use tokio::time::timeout;
 
-pub(crate) use crate::destination::{Destination, INCOMPLETE};
-use crate::pacing::Pages;
+use crate::backup::Snapshot;
+use crate::destination::Destination;
+use crate::output::Progress;
+use crate::pacing::SnapshotPages;
 use crate::records::{Format, Record};
 pub(crate) use salvage::describe_lost;
 
@@ -21,43 +26,91 @@ pub(crate) struct Export<'a> {
     pub(crate) format: &'a Format,
     /// Whether a value may be written without an expiry time that the format cannot hold.
     pub(crate) may_omit_expiries: bool,
+    /// Whether to gather a snapshot if the cluster is too old to serve one.
+    pub(crate) requires_snapshot: bool,
+}
+
+/// The progress of an export. Its keys are the records that were written or gathered.
+pub(crate) trait ExportProgress: Progress {
+    /// The export starts again on a new snapshot.
+    fn lost_snapshot(&self);
+
+    /// The records have been gathered, and are written next.
+    fn gathered(&self);
 }
 
 impl Export<'_> {
-    /// Writes every record to `out`, and reports the size of each page to `progress`.
+    /// Writes every record of one snapshot to `out`. If the snapshot is lost, a file starts again.
     /// Returns the number of values whose expiry the format cannot hold.
     pub(crate) async fn run(
         &self,
         client: &Client,
-        out: &mut impl Write,
-        progress: impl Fn(u64),
+        out: &mut Destination,
+        progress: &impl ExportProgress,
     ) -> Result<u64> {
-        let fetch = |mut pages: Pages| tokio::spawn(async move { (pages.next().await, pages) });
-        let mut next = Some(fetch(Pages::new(
-            client,
-            self.prefix,
-            Consistency::Linearizable,
-        )));
-        let mut omitted_expiries = 0;
-        while let Some(page) = next {
-            let (page, pages) = page.await?;
-            let page = page?;
-            // The cluster reads the next page while this one is written.
-            next = page.more.then(|| fetch(pages));
-            let records = page.items.into_iter().map(|item| {
-                Ok(Record {
-                    key: item.key,
-                    value: item.value,
-                    expires_at_ms: item.expires_at.map(|at| at.0),
-                })
-            });
-            omitted_expiries += self.write(records, out, &progress).await?;
+        let mut restarts = 0;
+        loop {
+            let error = match self.run_once(client, out, progress).await {
+                Err(error) if is_snapshot_lost(&error) => error,
+                result => return result,
+            };
+            if restarts == RESTARTS_MAX {
+                return Err(error.context("the export lost its snapshot several times"));
+            }
+            if !out.restart().context("writing the export")? {
+                return Err(error.context(
+                    "the output is incomplete; only an export that names a file can start again by itself",
+                ));
+            }
+            restarts += 1;
+            progress.lost_snapshot();
         }
-        Ok(omitted_expiries)
     }
 
-    /// Like [`run`](Self::run), for `records` with the prefix that were read beforehand.
-    pub(crate) async fn write(
+    async fn run_once(
+        &self,
+        client: &Client,
+        out: &mut impl Write,
+        progress: &impl ExportProgress,
+    ) -> Result<u64> {
+        let count = |records| progress.keys(records);
+        let mut pages = SnapshotPages::new(client, self.prefix);
+        let mut items = pages.next().await?;
+        if self.requires_snapshot && !pages.scan.is_snapshot() {
+            let mut snapshot = Snapshot::gather(client, self.prefix, progress).await?;
+            progress.gathered();
+            return self.write(snapshot.records()?, out, count).await;
+        }
+        let mut omitted_expiries = 0;
+        loop {
+            let is_last = !pages.scan.has_more();
+            // The cluster reads the next page while this one is written.
+            let next = tokio::spawn(async move { (pages.next().await, pages) });
+            match self
+                .write(items.into_iter().map(|item| Ok(record(item))), out, count)
+                .await
+            {
+                Ok(omitted) => omitted_expiries += omitted,
+                Err(error) => {
+                    // The process may exit before a dropped scan has released its snapshot.
+                    if let Ok(Ok((_, pages))) = timeout(PAGE_WAIT, next).await {
+                        pages.scan.close().await;
+                    }
+                    return Err(error);
+                }
+            }
+            if is_last {
+                return Ok(omitted_expiries);
+            }
+            let page;
+            (page, pages) = next.await?;
+            items = page?;
+        }
+    }
+
+    /// Writes `records`, which have the prefix, and reports their number to `progress`. Returns the
+    /// number of values whose expiry the format cannot hold.
+    async fn write(
         &self,
         records: impl Iterator<Item = Result<Record>>,
         out: &mut impl Write,
@@ -99,6 +152,18 @@ impl Export<'_> {
     }
 }
 
+fn record(item: Item) -> Record {
+    Record {
+        key: item.key,
+        value: item.value,
+        expires_at_ms: item.expires_at.map(|at| at.0),
+    }
+}
+
+fn is_snapshot_lost(error: &anyhow::Error) -> bool {
+    matches!(error.downcast_ref(), Some(Error::Refused(body)) if body.code == ErrorKind::SnapshotLost)
+}
+
 /// The key without the prefix.
 fn without_prefix(prefix: &[u8], key: &Bytes) -> Result<Bytes> {
     if key.len() <= prefix.len() {
@@ -110,5 +175,8 @@ fn without_prefix(prefix: &[u8], key: &Bytes) -> Result<Bytes> {
     Ok(key.slice(prefix.len()..))
 }
 
+const RESTARTS_MAX: u32 = 3;
+/// How long a failed export waits for the page in flight, to release its snapshot.
+const PAGE_WAIT: Duration = Duration::from_millis(200);
 /// The size at which lines are written. It exceeds that of most pages.
 const WRITE_BYTES: usize = 4 << 20;

@@ -4,27 +4,25 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use norikv_client::{Client, Consistency, Error, Page};
+use norikv_client::{Client, Consistency, Error, Item, Page, Scan};
 use tokio::sync::Semaphore;
 
-/// Reads the keys with a prefix, in pages that arrive within the client's timeout.
+/// Reads the keys with a prefix, each group and each page at its own time.
 #[derive(Debug, Clone)]
 pub(crate) struct Pages {
     client: Client,
     prefix: Bytes,
-    consistency: Consistency,
     after: Option<Bytes>,
-    limit: u32,
+    size: PageSize,
 }
 
 impl Pages {
-    pub(crate) fn new(client: &Client, prefix: &[u8], consistency: Consistency) -> Self {
+    pub(crate) fn new(client: &Client, prefix: &[u8]) -> Self {
         Self {
             client: client.clone(),
             prefix: Bytes::copy_from_slice(prefix),
-            consistency,
             after: None,
-            limit: PAGE_KEYS_MAX,
+            size: PageSize(PAGE_KEYS_MAX),
         }
     }
 
@@ -35,21 +33,59 @@ impl Pages {
     pub(crate) async fn next(&mut self) -> Result<Page, Error> {
         loop {
             let (after, start) = (self.after.as_deref(), Instant::now());
-            let page = (self.client).scan(&self.prefix, after, self.limit, self.consistency);
-            match page.await {
-                Err(Error::TooSlow { .. }) if self.limit > 1 => self.limit = self.limit.div_ceil(8),
-                Err(error) => return Err(error),
-                Ok(page) => {
-                    if start.elapsed() < QUICK_PAGE {
-                        self.limit = (self.limit * 2).min(PAGE_KEYS_MAX);
-                    }
-                    if let Some(last) = page.items.last() {
-                        self.after = Some(last.key.clone());
-                    }
-                    return Ok(page);
+            let page = (self.client).scan(&self.prefix, after, self.size.0, Consistency::PerGroup);
+            if let Some(page) = self.size.adapt(page.await, start)? {
+                if let Some(last) = page.items.last() {
+                    self.after = Some(last.key.clone());
                 }
+                return Ok(page);
             }
         }
+    }
+}
+
+/// Reads the keys with a prefix from one snapshot, unless the cluster's version is below 7.
+#[derive(Debug)]
+pub(crate) struct SnapshotPages {
+    pub(crate) scan: Scan,
+    size: PageSize,
+}
+
+impl SnapshotPages {
+    pub(crate) fn new(client: &Client, prefix: &[u8]) -> Self {
+        Self {
+            scan: client.scan_all(prefix, Consistency::Linearizable),
+            size: PageSize(PAGE_KEYS_MAX),
+        }
+    }
+
+    /// Like [`Pages::next`]. There are no items after the last page.
+    pub(crate) async fn next(&mut self) -> Result<Vec<Item>, Error> {
+        loop {
+            let start = Instant::now();
+            let page = self.scan.next(self.size.0).await;
+            if let Some(items) = self.size.adapt(page, start)? {
+                return Ok(items.unwrap_or_default());
+            }
+        }
+    }
+}
+
+/// The number of keys with which a page arrives within the client's timeout.
+#[derive(Debug, Clone)]
+struct PageSize(u32);
+
+impl PageSize {
+    /// Learns from a page that was requested at `start`. Returns `None` if a smaller one may succeed.
+    fn adapt<T>(&mut self, page: Result<T, Error>, start: Instant) -> Result<Option<T>, Error> {
+        if matches!(page, Err(Error::TooSlow { .. })) && self.0 > 1 {
+            self.0 = self.0.div_ceil(8);
+            return Ok(None);
+        }
+        if start.elapsed() < QUICK_PAGE {
+            self.0 = (self.0 * 2).min(PAGE_KEYS_MAX);
+        }
+        page.map(Some)
     }
 }
 

@@ -1,7 +1,7 @@
 //! A cursor over the records that a cluster already holds, in key order.
 
 use anyhow::Result;
-use norikv_client::{Client, Consistency, Item};
+use norikv_client::{Client, Item};
 
 use crate::pacing::Pages;
 
@@ -14,7 +14,7 @@ pub(super) struct Existing {
 impl Existing {
     pub(super) fn of(client: &Client, prefix: &[u8]) -> Self {
         Self {
-            scan: Some(Pages::new(client, prefix, Consistency::Linearizable)),
+            scan: Some(Pages::new(client, prefix)),
             page: Vec::new().into_iter(),
         }
     }

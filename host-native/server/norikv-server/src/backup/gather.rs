@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use norikv_api::cursor;
-use norikv_client::{Client, Consistency, Error};
+use norikv_client::{Client, Error};
 use norikv_types::ErrorKind;
 use tokio::sync::oneshot;
 
@@ -95,8 +95,8 @@ async fn full_scan<S: Sink>(
         changes.catch_up(&read_at).await
     };
     let scan = async {
-        // A follower read takes load off the leader and is still up to date.
-        let pages = Pages::new(client, prefix, Consistency::Follower);
+        // The watch makes the pages consistent, so the scan pins no disk space.
+        let pages = Pages::new(client, prefix);
         let (run, read_at, seen) =
             scan(pages, sink.for_same_backup(), begin, seen, progress).await?;
         let _follower_failed = scanned.send(read_at);

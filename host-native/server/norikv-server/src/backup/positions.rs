@@ -10,7 +10,7 @@ pub(super) type Positions = Vec<(GroupId, LogIndex)>;
 
 /// The current position of each group.
 pub(super) async fn read_position(client: &Client) -> Result<Positions> {
-    let page = match client.scan(b"", None, 1, Consistency::Linearizable).await {
+    let page = match client.scan(b"", None, 1, Consistency::PerGroup).await {
         Err(Error::Refused(body)) if body.code == ErrorKind::Forbidden => bail!(FORBIDDEN),
         page => page?,
     };

@@ -214,9 +214,7 @@ async fn choose(client: &Client, catalog: &Catalog, request: &Request) -> Result
 
 /// Whether the log of every group is past `index`. The client's token must allow `prefix`.
 async fn is_above(client: &Client, prefix: &[u8], index: u64) -> Result<bool> {
-    let page = client
-        .scan(prefix, None, 1, Consistency::Linearizable)
-        .await?;
+    let page = client.scan(prefix, None, 1, Consistency::PerGroup).await?;
     Ok(page.cursor.iter().all(|(_, position)| position.0 > index))
 }
 

@@ -36,7 +36,8 @@ pub(crate) struct Get {
     /// The consistency level of the read.
     #[arg(long, value_enum, default_value_t)]
     pub(crate) consistency: Freshness,
-    /// Read all keys at a single point in time, instead of independently.
+    /// Read all keys at a single point in time even below cluster version 7. From that version on,
+    /// this is the default.
     #[arg(long, conflicts_with = "consistency")]
     pub(crate) atomic: bool,
 }
@@ -63,7 +64,7 @@ pub(crate) struct Del {
     pub(crate) yes: bool,
 }
 
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Args)]
 pub(crate) struct Range {
     /// The start of the key range (inclusive), in byte order.
     #[arg(long, value_name = "KEY")]
@@ -169,18 +170,23 @@ pub(crate) struct Scan {
     /// Also print a cursor: `norikv watch --cursor` shows what changed since the scan.
     #[arg(long)]
     pub(crate) cursor: bool,
-    /// Read a point-in-time snapshot, and print all of it unless --limit is given. All data under
-    /// the prefix must fit in memory.
+    /// Read a point-in-time snapshot even below cluster version 7, where the prefix must fit in
+    /// memory. From that version on, every linearizable scan is one. A terminal gets all keys.
     #[arg(long, conflicts_with_all = ["after", "delimiter", "consistency", "cursor"])]
     pub(crate) snapshot: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum)]
 pub(crate) enum Freshness {
-    /// The latest value, which reflects every write acknowledged before the read.
+    /// The latest value, which reflects every write acknowledged before the read. Many keys are read
+    /// at a single point in time.
     #[default]
     Linearizable,
-    /// Like linearizable but faster. Requires the nodes' clocks to run at nearly the same rate.
+    /// Linearizable for each key, but each group is read at its own time. Faster if the keys keep
+    /// changing.
+    #[value(name = "per_group")]
+    PerGroup,
+    /// Like per_group but faster. Requires the nodes' clocks to run at nearly the same rate.
     Lease,
     /// The latest value, read from the contacted node's replica. Reduces the leader's load.
     Follower,
@@ -198,7 +204,7 @@ Examples:
   norikv get hello
   norikv get photo > photo.jpg
   norikv get hello --output json     with its version and expiry time
-  norikv get alice bob --atomic      both at the same point in time";
+  norikv get alice bob               both at the same point in time";
 
 pub(super) const DEL_HELP: &str = "Examples:
   norikv del hello
@@ -221,8 +227,8 @@ pub(super) const SCAN_HELP: &str = "Examples:
   norikv scan user: --count
   norikv scan log/ --reverse --limit 1 the last key
   norikv scan app/ --delimiter /       one level, like ls
-  norikv scan account/ --snapshot      a point-in-time snapshot
 
+A scan shows a single point in time.
 A prefix is not a pattern: use app/ instead of app/*.
 On a terminal, long values are truncated. A pipe or a file gets whole values, with tabs between the columns.
 If there are more keys, the --after value for the next page is printed to standard error.";

@@ -76,8 +76,8 @@ pub(crate) struct ExportArgs {
     /// Remove the prefix from the keys. `import --prefix` adds a prefix back.
     #[arg(long)]
     pub(crate) strip_prefix: bool,
-    /// Export a point-in-time snapshot, which is buffered in TMPDIR first. Requires a token without
-    /// prefix restrictions.
+    /// Export a point-in-time snapshot even below cluster version 7, where it is buffered in TMPDIR
+    /// and requires a token without prefixes. From that version on, this is the default.
     #[arg(long)]
     pub(crate) snapshot: bool,
     /// Skip the keys that no replica can read, list them on standard error, and then exit with 1.

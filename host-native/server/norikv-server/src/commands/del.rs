@@ -131,7 +131,7 @@ fn doubt(range: &KeyRange, has_prefix: bool) -> Option<&'static str> {
 /// A deletion spares the keys that are written after its start.
 async fn note_remaining(client: &Client, range: &KeyRange) {
     // The deletion has succeeded, so a failed count must not fail the command.
-    if let Ok(left @ 1..) = client.count(range, Consistency::Linearizable).await {
+    if let Ok(left @ 1..) = client.count(range, Consistency::PerGroup).await {
         let left = output::counted(left, "key");
         output::note(format!(
             "the range still has {left}, written since the deletion began"

@@ -14,9 +14,10 @@ use signal_hook::low_level::emulate_default_handler;
 
 use self::namespaces::Outcome;
 use super::signals::FatalSignals;
-use crate::backup::{Progress, Snapshot, Store};
+use crate::backup::{Progress, Store};
 use crate::cli::{ExportArgs, FileFormat};
-use crate::export::{Destination, Export, INCOMPLETE};
+use crate::destination::{Destination, INCOMPLETE};
+use crate::export::{Export, ExportProgress};
 use crate::records::Format;
 use crate::{exit, output};
 
@@ -45,6 +46,7 @@ pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
         // A user who names a format without expiry times has chosen to drop them. A rescue saves all
         // that it can, and its exit code says what it lacks.
         may_omit_expiries: args.format.is_some() || args.skip_corrupt,
+        requires_snapshot: args.snapshot,
     };
     let rescue_store = match &args.namespaces_to {
         Some(location) => Some(Store::open(location, true).await?),
@@ -57,25 +59,21 @@ pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
     let mut out = open(file)?;
     let mut has_skipped = false;
     let exported = async {
-        let progress = |count| bar.inc(count);
         if args.skip_corrupt {
             let warn = |warning| {
                 has_skipped = true;
                 bar.suspend(|| output::note(warning));
             };
-            return export.salvage(client, &mut out, progress, warn).await;
+            return export
+                .salvage(client, &mut out, |count| bar.inc(count), warn)
+                .await;
         }
-        if !args.snapshot {
-            return export.run(client, &mut out, progress).await;
-        }
-        let mut snapshot = Snapshot::gather(client, export.prefix, &Gathering(&bar)).await?;
-        bar.reset();
-        export.write(snapshot.records()?, &mut out, progress).await
+        export.run(client, &mut out, &Spinner(&bar)).await
     };
     let exported = async {
         let omitted_expiries = exported.await?;
         let namespaces = match &rescue_store {
-            Some(store) => namespaces::rescue(client, store, &Gathering(&bar)).await,
+            Some(store) => namespaces::rescue(client, store, &Spinner(&bar)).await,
             None if args.native_only || !export.prefix.is_empty() => Outcome::default(),
             None => namespaces::find_omitted(client, args.skip_corrupt).await,
         };
@@ -120,10 +118,10 @@ pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
     })
 }
 
-/// Shows how far the scan of a snapshot is.
-struct Gathering<'a>(&'a ProgressBar);
+/// Shows how far an export is.
+struct Spinner<'a>(&'a ProgressBar);
 
-impl Progress for Gathering<'_> {
+impl Progress for Spinner<'_> {
     fn keys(&self, more: u64) {
         self.0.inc(more);
     }
@@ -133,6 +131,18 @@ impl Progress for Gathering<'_> {
         let reason =
             "the cluster no longer has the changes made during the scan; restarting the export";
         self.0.suspend(|| output::note(reason));
+    }
+}
+
+impl ExportProgress for Spinner<'_> {
+    fn lost_snapshot(&self) {
+        self.0.reset();
+        let reason = "the cluster no longer has the export's snapshot; restarting the export";
+        self.0.suspend(|| output::note(reason));
+    }
+
+    fn gathered(&self) {
+        self.0.reset();
     }
 }
 

@@ -7,7 +7,7 @@ use norikv_api::corruption::{LostBody, SalvageRequest};
 use norikv_api::path;
 use norikv_client::Client;
 
-use super::Export;
+use super::{Export, record};
 use crate::output;
 use crate::records::Record;
 
@@ -31,14 +31,10 @@ impl Export<'_> {
                     .filter(|lost| self.may_include(lost))
                     .for_each(|lost| warn(format!("skipped as corrupt: {}", describe_lost(lost))));
                 may_be_outdated |= page.may_be_outdated;
-                let records = page.items.into_iter().map(|item| {
-                    let item = item.into_item().map_err(|error| anyhow!(error))?;
-                    Ok(Record {
-                        key: item.key,
-                        value: item.value,
-                        expires_at_ms: item.expires_at.map(|at| at.0),
-                    })
-                });
+                let records = page
+                    .items
+                    .into_iter()
+                    .map(|item| item.into_item().map(record).map_err(|error| anyhow!(error)));
                 let records = records.filter(|record| !matches!(record, Ok(Record { key, .. }) if !key.starts_with(self.prefix)));
                 omitted_expiries += self.write(records, out, &progress).await?;
                 match page.next {

@@ -90,7 +90,7 @@ impl Survey {
         }
         // A leader answers this read only once a majority has stored an entry of its term.
         let client = self.newest_map()?;
-        let read = client.scan(b"", None, 1, Consistency::Linearizable).await;
+        let read = client.scan(b"", None, 1, Consistency::PerGroup).await;
         read.context(
             "some groups are still unavailable; see `norikv cluster status`, and run this command again",
         )?;

@@ -51,6 +51,7 @@ mod scripts;
 mod seven_nodes;
 mod sim;
 mod snapshot;
+mod snapshot_reads;
 mod sockets;
 mod space;
 mod stalled_output;

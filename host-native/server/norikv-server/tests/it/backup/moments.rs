@@ -122,6 +122,7 @@ fn every_backup_and_snapshot_during_transfers_has_the_same_total() {
         assert_eq!(line["changes_since"].as_u64(), base, "{line}");
         assert_eq!(line["cut"], "moment", "{line}");
     }
+    await_cut(&bank, &gate, || expect_total(&bank, &[], "an export"));
     await_cut(&bank, &gate, || {
         expect_total(&bank, &["--snapshot"], "a snapshot")
     });
@@ -158,15 +159,14 @@ fn every_backup_and_snapshot_during_transfers_has_the_same_total() {
 
 #[test]
 #[ignore = "starts processes; `cargo xtask test` runs it"]
-fn a_snapshot_is_rejected_to_a_token_with_prefixes_and_leaves_the_file() {
+fn token_with_prefixes_exports_a_snapshot_of_its_keys_only() {
     let cluster = Closed::start(&[]);
     cluster.ok("put cart:1 apple");
     cluster.ok("token create shop --scope read --prefix cart: --out shop.token");
-    let export = "export carts.tsv --snapshot --prefix cart:";
-    cluster.ok(export);
+    let export = "export carts.tsv --snapshot --token-file shop.token";
+    cluster.ok(&format!("{export} --prefix cart:"));
     cluster.ok("del cart:1");
-    let words = ["snapshot", "token without prefixes"];
-    cluster.rejects(&format!("{export} --token-file shop.token"), &words);
+    cluster.rejects(export, &["token", "cart:"]);
     let kept = fs::read_to_string(cluster.path("carts.tsv")).unwrap();
     assert_eq!(kept, "cart:1\tapple\n");
 }
