@@ -22,8 +22,10 @@ pub(super) fn check(directory: &Path) -> Vec<Finding> {
     ];
     let for_clients = directory.join(CERTIFICATE_FILE).exists();
     let for_clients = for_clients.then_some((CERTIFICATE_FILE, own));
-    let clients_ca = std::fs::read(directory.join(TrustedClients::FILE));
-    let clients_ca = clients_ca.is_ok_and(|pem| !pem.trim_ascii().is_empty());
+    let clients_ca = match std::fs::read(directory.join(TrustedClients::FILE)) {
+        Ok(pem) => !pem.trim_ascii().is_empty(),
+        Err(error) => error.kind() != std::io::ErrorKind::NotFound,
+    };
     let obsolete =
         "renew the CA in this file, or delete it there once `norikv client-ca` has replaced it";
     let clients_ca = clients_ca.then_some((TrustedClients::FILE, obsolete));
