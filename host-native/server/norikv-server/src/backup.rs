@@ -66,8 +66,6 @@ pub(crate) use store::Store;
 pub(crate) use tokens::Tokens;
 pub(crate) use verify::{Finding, Verified, verify};
 
-pub(crate) use crate::output::Progress;
-
 /// The time of day, in milliseconds since 1970.
 pub(crate) fn now_ms() -> u64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH);

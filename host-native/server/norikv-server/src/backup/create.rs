@@ -18,7 +18,8 @@ use super::names::ObjectNames;
 use super::namespaces::{self, Listing};
 use super::publish::{Extras, publish};
 use super::run::RunWriter;
-use super::{Catalog, Progress, Store, namespaces_only, tokens};
+use super::{Catalog, Store, namespaces_only, tokens};
+use crate::output::Progress;
 
 /// A newly created backup.
 #[derive(Debug)]

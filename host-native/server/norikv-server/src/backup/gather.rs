@@ -6,6 +6,7 @@ use norikv_client::{Client, Error};
 use norikv_types::ErrorKind;
 use tokio::sync::oneshot;
 
+use super::Store;
 use super::branches::{Lineage, RolledBack};
 use super::changes::Changes;
 use super::manifest::Manifest;
@@ -14,7 +15,7 @@ use super::positions::{Positions, positions, raise, read_position};
 use super::run::RunWriter;
 use super::seen::Seen;
 use super::sink::Sink;
-use super::{Progress, Store};
+use crate::output::Progress;
 use crate::pacing::Pages;
 use crate::records::Change;
 

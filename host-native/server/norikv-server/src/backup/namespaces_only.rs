@@ -12,8 +12,8 @@ use norikv_types::Version;
 use super::manifest::Manifest;
 use super::namespaces::{self, Saved};
 use super::publish::{ATTEMPTS, store_manifest};
-use super::{Created, CutKind, Progress, Store, now_ms};
-use crate::output;
+use super::{Created, CutKind, Store, now_ms};
+use crate::output::{self, Progress};
 
 /// Backs up the namespaces after the native keys have failed with `error`.
 ///

@@ -20,7 +20,8 @@ use super::manifest::{Manifest, hash};
 use super::retention::outdated;
 use super::run::{PART_BYTES_MAX, begins_like_a_part};
 use super::store::Listed;
-use super::{Catalog, Finding, Progress, Store, Verified, names, namespaces};
+use super::{Catalog, Finding, Store, Verified, names, namespaces};
+use crate::output::Progress;
 
 /// The backups that were removed, and those that were kept.
 #[derive(Debug, Serialize)]

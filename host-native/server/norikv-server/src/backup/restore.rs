@@ -19,8 +19,8 @@ use super::namespaces;
 use super::seen::placement;
 use super::tokens::{self, Tokens};
 use super::writers::{Conflict, Counts, Writers};
-use super::{Catalog, Choice, CutKind, Progress, Store};
-use crate::output;
+use super::{Catalog, Choice, CutKind, Store};
+use crate::output::{self, Progress};
 
 /// What to restore.
 #[derive(Debug)]

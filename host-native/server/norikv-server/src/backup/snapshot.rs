@@ -10,13 +10,13 @@ use norikv_client::Client;
 use norikv_placement::{Placement, shard_of};
 use norikv_types::{GroupId, WallMs};
 
-use super::Progress;
 use super::cut::cut;
 use super::gather::full_scan_with_retries;
 use super::merge::{Stack, take_next};
 use super::positions::read_position;
 use super::seen::placement;
 use super::spool::{Spool, SpoolWriter};
+use crate::output::Progress;
 use crate::records::{Change, Record};
 
 /// A gathered snapshot.

@@ -7,8 +7,8 @@ use serde::Serialize;
 
 use super::errors::Damage;
 use super::namespaces::SavedNamespace;
-use super::{Catalog, CutKind, Manifest, Progress, Store, names, run};
-use crate::output;
+use super::{Catalog, CutKind, Manifest, Store, names, run};
+use crate::output::{self, Progress};
 
 /// The result of a verification.
 #[derive(Debug, Default, Serialize)]

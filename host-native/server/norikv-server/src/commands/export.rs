@@ -14,10 +14,11 @@ use signal_hook::low_level::emulate_default_handler;
 
 use self::namespaces::Outcome;
 use super::signals::FatalSignals;
-use crate::backup::{Progress, Store};
+use crate::backup::Store;
 use crate::cli::{ExportArgs, FileFormat};
 use crate::destination::{Destination, INCOMPLETE};
 use crate::export::{Export, ExportProgress};
+use crate::output::Progress;
 use crate::records::Format;
 use crate::{exit, output};
 

@@ -13,11 +13,11 @@ use norikv_protocol::namespace::{Settings, limits};
 
 use super::parts::PartWriter;
 use super::{Parts, Saved, SavedNamespace};
+use crate::backup::Store;
 use crate::backup::manifest::hash;
 use crate::backup::names::ObjectNames;
 use crate::backup::run::OBJECT_BYTES;
-use crate::backup::{Progress, Store};
-use crate::output;
+use crate::output::{self, Progress};
 
 /// The rescue of one group.
 struct Rescue<'a> {

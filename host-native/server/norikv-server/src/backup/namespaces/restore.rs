@@ -10,11 +10,11 @@ use norikv_types::ErrorKind;
 
 use super::SavedNamespace;
 use super::read::{Reader, find};
-use crate::backup::{Catalog, Choice, Manifest, Progress, Store, tokens};
+use crate::backup::{Catalog, Choice, Manifest, Store, tokens};
 use crate::namespaces::{
     Import, Imported, Pages, check_complete, is_unused, limits_of, list, look_up,
 };
-use crate::output;
+use crate::output::{self, Progress};
 
 /// Which namespace to import from a backup, and how.
 #[derive(Debug)]

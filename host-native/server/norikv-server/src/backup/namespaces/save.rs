@@ -13,9 +13,9 @@ use crate::backup::errors::is_unreadable;
 use crate::backup::manifest::{Object, hash};
 use crate::backup::names::ObjectNames;
 use crate::backup::run::OBJECT_BYTES;
-use crate::backup::{Manifest, Progress, Store};
+use crate::backup::{Manifest, Store};
 use crate::namespaces::{Pages, keeping_history, key_after};
-use crate::output;
+use crate::output::{self, Progress};
 
 struct Saver<'a, P> {
     client: &'a Client,

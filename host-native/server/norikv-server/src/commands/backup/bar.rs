@@ -3,8 +3,7 @@
 use anyhow::Result;
 use indicatif::{ProgressBar, ProgressStyle};
 
-use crate::backup::Progress;
-use crate::output;
+use crate::output::{self, Progress};
 
 /// A progress bar, which indicatif shows only on a terminal.
 pub(in crate::commands) struct Bar(ProgressBar);

@@ -6,7 +6,8 @@ use norikv_client::Client;
 use norikv_host::health::name_groups;
 use norikv_types::GroupId;
 
-use crate::backup::{self, Progress, Store};
+use crate::backup::{self, Store};
+use crate::output::Progress;
 use crate::{namespaces, output};
 
 #[derive(Debug, Default)]
