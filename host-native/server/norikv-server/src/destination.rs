@@ -35,8 +35,20 @@ pub(crate) struct Replacement {
 }
 
 impl Destination {
-    /// Changes nothing at `path` yet.
-    pub(crate) fn open(path: &Path) -> io::Result<Self> {
+    /// The file that a command's `argument` names. `None` and `-` mean standard output.
+    pub(crate) fn file_of(argument: Option<&Path>) -> Option<&Path> {
+        argument.filter(|path| path.as_os_str() != "-")
+    }
+
+    /// Opens `file`, or else standard output. Changes nothing there yet.
+    pub(crate) fn create(file: Option<&Path>) -> Result<Self> {
+        let Some(path) = file else {
+            return Ok(Self::Stream(Box::new(io::stdout())));
+        };
+        Self::open(path).with_context(|| format!("creating {}", path.display()))
+    }
+
+    fn open(path: &Path) -> io::Result<Self> {
         // Also rejects a write-protected file, which a rename would replace.
         let old = match File::options().write(true).open(path) {
             Ok(file) if !file.metadata()?.is_file() => return Ok(Self::Stream(Box::new(file))),

@@ -2,7 +2,6 @@
 
 mod namespaces;
 
-use std::io;
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -53,11 +52,11 @@ pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
         Some(location) => Some(Store::open(location, true).await?),
         None => None,
     };
-    let file = args.file.as_deref().filter(|path| path.as_os_str() != "-");
+    let file = Destination::file_of(args.file.as_deref());
     // A stream may block, and then only a signal's default action can end the process.
     let is_stream = file.is_none_or(|path| path.metadata().is_ok_and(|it| !it.is_file()));
     let mut signals = FatalSignals::catch(if is_stream { &[] } else { &SIGNALS })?;
-    let mut out = open(file)?;
+    let mut out = Destination::create(file)?;
     let mut has_skipped = false;
     let exported = async {
         if args.skip_corrupt {
@@ -161,11 +160,4 @@ fn format(args: &ExportArgs) -> Result<Format> {
         (FileFormat::Tsv, None) => Ok(Format::Tsv),
         (FileFormat::Tsv, Some(_)) => bail!("--key names a JSON field; it cannot be used with tsv"),
     }
-}
-
-fn open(file: Option<&Path>) -> Result<Destination> {
-    let Some(path) = file else {
-        return Ok(Destination::Stream(Box::new(io::stdout())));
-    };
-    Destination::open(path).with_context(|| format!("creating {}", path.display()))
 }

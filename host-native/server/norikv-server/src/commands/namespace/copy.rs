@@ -11,6 +11,7 @@ use norikv_client::Client;
 use crate::backup::{self, Choice, ImportRequest, Store};
 use crate::cli::{ExportNamespace, ImportNamespace};
 use crate::commands::backup::{Bar, report};
+use crate::destination::Destination;
 use crate::exit;
 use crate::namespaces::etcd::{self, Etcd, Exported};
 use crate::output::{self, Output};
@@ -83,11 +84,11 @@ pub(super) async fn export(
     format: Output,
 ) -> Result<ExitCode> {
     let name = &args.name;
-    let snapshot = (args.to_snapshot.as_deref())
-        .map(|path| if path == "-" { Path::new(STDOUT) } else { path });
-    let is_piped = snapshot.is_some_and(is_stdout);
-    let exported = if let Some(path) = snapshot {
-        etcd::to_snapshot(client, name, path, &Bar::new()?).await?
+    let snapshot = args.to_snapshot.as_deref();
+    let file = Destination::file_of(snapshot);
+    let is_piped = snapshot.is_some() && file.is_none_or(is_stdout);
+    let exported = if snapshot.is_some() {
+        etcd::to_snapshot(client, name, file, &Bar::new()?).await?
     } else {
         let url = args
             .to_etcd

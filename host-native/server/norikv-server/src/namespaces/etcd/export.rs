@@ -36,11 +36,12 @@ pub(crate) struct Exported {
 pub(crate) async fn to_snapshot(
     client: &Client,
     name: &Name,
-    path: &Path,
+    file: Option<&Path>,
     progress: &impl Progress,
 ) -> Result<Exported> {
+    let path = file.unwrap_or_else(|| Path::new("the snapshot"));
     let context = || format!("writing {}", path.display());
-    let mut destination = Destination::open(path).with_context(context)?;
+    let mut destination = Destination::create(file)?;
     let inventory = client.namespace_inventory(name).await?;
     let mut builder = Builder::new(&std::env::temp_dir()).context(SPOOL_HINT)?;
     read(client, name, &inventory, |item| {
