@@ -4,14 +4,18 @@
 //! reader that sees half of a transfer finds another total.
 
 use std::net::SocketAddr;
+use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use bytes::Bytes;
 use futures::future::try_join_all;
-use norikv_client::{Client, Error, Expect, Item, Relation, Test, Txn, TxnStep};
+use norikv_client::{Client, Consistency, Error, Expect, Item, Relation, Test, Txn, TxnStep};
 use norikv_placement::{Placement, shard_of};
 use norikv_types::{Applied, Prng};
+use tokio::process::Command;
 
+use crate::cluster::run_checked;
 use crate::redis::{Connection, Failure};
 use crate::violation::Violation;
 
@@ -93,6 +97,43 @@ pub(crate) async fn read_by_script(node: SocketAddr) -> Result<Balances, Failure
 /// Reads all accounts by a snapshot scan.
 pub(crate) async fn snapshot(client: &Client) -> Result<Balances, Error> {
     client.snapshot(PREFIX.as_bytes()).await.map(Balances::of)
+}
+
+/// Reads all accounts by a scan of several pages, slowly enough that faults fall between them.
+pub(crate) async fn scan(client: &Client) -> Result<Balances, Error> {
+    let mut scan = client.scan_all(PREFIX.as_bytes(), Consistency::Linearizable);
+    let mut items = Vec::new();
+    while let Some(page) = scan.next(PAGE_ACCOUNTS).await? {
+        items.extend(page);
+        tokio::time::sleep(PAGE_INTERVAL).await;
+    }
+    Ok(Balances::of(items))
+}
+
+/// Reads all accounts by one get.
+pub(crate) async fn get_many(client: &Client) -> Result<Balances, Error> {
+    let keys = Vec::from_iter(accounts());
+    let items = client.get_many(&keys, Consistency::Linearizable).await?;
+    Ok(Balances::of(items.into_iter().flatten().collect()))
+}
+
+/// Reads all accounts by `export` of the command line `binary`.
+pub(crate) async fn export(binary: &Path, endpoints: &[String]) -> Result<Balances> {
+    let mut command = Command::new(binary);
+    command.args([
+        "--endpoint",
+        &endpoints.join(","),
+        "export",
+        "--prefix",
+        PREFIX,
+    ]);
+    let printed = String::from_utf8(run_checked(&mut command).await?)?;
+    let values = printed
+        .lines()
+        .map(|line| line.split_once('\t').map_or(line, |(_, value)| value));
+    Ok(Balances(
+        values.map(|value| value.to_owned().into()).collect(),
+    ))
 }
 
 impl Balances {
@@ -247,6 +288,8 @@ fn number(value: &[u8]) -> Option<i64> {
 }
 
 const ACCOUNTS: u8 = 20;
+const PAGE_ACCOUNTS: u32 = 3;
+const PAGE_INTERVAL: Duration = Duration::from_millis(50);
 const FIRST_BALANCE: i64 = 100;
 /// High enough that accounts run empty, so that the comparison matters.
 const AMOUNT_MAX: u64 = 30;

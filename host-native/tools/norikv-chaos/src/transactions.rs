@@ -4,6 +4,7 @@
 //! everything.
 
 mod clients;
+mod parcels;
 mod report;
 
 use std::collections::BTreeSet;
@@ -47,6 +48,7 @@ pub async fn transactions(
     let lists = Arc::new(lists);
     let client = Client::new(Config::new(cluster.endpoints(1)));
     bank::open(&client).await?;
+    parcels::create(&client).await?;
 
     let mut scope = options.scope();
     scope.disks = cluster.disks.is_ok();

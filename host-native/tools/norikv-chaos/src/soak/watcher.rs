@@ -76,7 +76,7 @@ impl Mirror<'_> {
     /// Applies events up to the current position of every group.
     async fn catch_up(&mut self) -> Result<()> {
         let (client, prefix) = (self.clients.client(), self.prefix.as_bytes());
-        let page = client.scan(prefix, None, 1, Consistency::Linearizable);
+        let page = client.scan(prefix, None, 1, Consistency::PerGroup);
         let target = page.await?.cursor;
         loop {
             let watched = self.watch.next_until(&target).await?;

@@ -1,5 +1,6 @@
 //! The tasks that use the cluster during a run: tellers, readers, list clients and backups.
 
+use std::path::PathBuf;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,9 +14,10 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
+use super::parcels;
 use super::report::BankCounts;
 use crate::backups::{Backup, Store};
-use crate::bank::{self, Teller, Transfer};
+use crate::bank::{self, Balances, Teller, Transfer};
 use crate::cluster::Cluster;
 use crate::lists::Lists;
 use crate::redis::Failure;
@@ -44,11 +46,14 @@ struct Shared {
     last_failure: Mutex<Option<String>>,
 }
 
-/// A way to read all accounts at one moment.
+/// A way to read all accounts, or to count all parcels, at one moment.
 #[derive(Debug, Clone, Copy)]
 enum Reader {
     Transaction,
     Snapshot,
+    Scan,
+    Get,
+    Count,
 }
 
 impl Clients {
@@ -99,6 +104,11 @@ impl Clients {
         if !is_delayed {
             tasks.spawn(Arc::clone(&shared).read(Reader::Transaction, client(1)));
             tasks.spawn(Arc::clone(&shared).read(Reader::Snapshot, client(2)));
+            tasks.spawn(Arc::clone(&shared).read(Reader::Scan, client(3)));
+            tasks.spawn(Arc::clone(&shared).read(Reader::Get, client(4)));
+            tasks.spawn(Arc::clone(&shared).read(Reader::Count, client(5)));
+            tasks.spawn(Arc::clone(&shared).rename(client(1), prng.fork()));
+            tasks.spawn(Arc::clone(&shared).export(settings.binary.clone()));
             tasks.spawn(Arc::clone(&shared).read_by_script(prng.fork()));
         }
         let backups = Arc::clone(&shared);
@@ -142,6 +152,18 @@ impl Clients {
     pub(super) fn last_failure(&self) -> String {
         let last = self.shared.last_failure.lock().clone();
         last.unwrap_or_else(|| "none".to_owned())
+    }
+}
+
+impl Reader {
+    const fn name(self) -> &'static str {
+        match self {
+            Self::Transaction => "a transactional read",
+            Self::Snapshot => "a snapshot",
+            Self::Scan => "a scan",
+            Self::Get => "a get of all accounts",
+            Self::Count => "a count",
+        }
     }
 }
 
@@ -227,25 +249,67 @@ impl Shared {
 
     async fn read(self: Arc<Self>, reader: Reader, client: Client) {
         while !*self.stop.borrow() {
-            let (name, balances) = match reader {
-                Reader::Transaction => ("a transactional read", bank::read(&client).await),
-                Reader::Snapshot => ("a snapshot", bank::snapshot(&client).await),
+            let name = reader.name();
+            let check = |balances: Balances| balances.check(name);
+            let verdict = match reader {
+                Reader::Transaction => bank::read(&client).await.map(check),
+                Reader::Snapshot => bank::snapshot(&client).await.map(check),
+                Reader::Scan => bank::scan(&client).await.map(check),
+                Reader::Get => bank::get_many(&client).await.map(check),
+                Reader::Count => parcels::count(&client).await,
             };
             {
                 let counts = &mut *self.counts.lock();
-                *match (reader, balances.is_ok()) {
+                *match (reader, verdict.is_ok()) {
                     (Reader::Transaction, true) => &mut counts.reads,
                     (Reader::Transaction, false) => &mut counts.reads_failed,
                     (Reader::Snapshot, true) => &mut counts.snapshots,
                     (Reader::Snapshot, false) => &mut counts.snapshots_failed,
+                    (Reader::Scan, true) => &mut counts.scans,
+                    (Reader::Scan, false) => &mut counts.scans_failed,
+                    (Reader::Get, true) => &mut counts.gets,
+                    (Reader::Get, false) => &mut counts.gets_failed,
+                    (Reader::Count, true) => &mut counts.counts,
+                    (Reader::Count, false) => &mut counts.counts_failed,
                 } += 1;
             }
-            match balances.map(|balances| balances.check(name)) {
+            match verdict {
                 Ok(Ok(())) => {}
                 Ok(Err(violation)) => return self.findings.add(violation),
                 Err(error) => self.failed(name, &error),
             }
             sleep(READ_INTERVAL).await;
+        }
+    }
+
+    async fn rename(self: Arc<Self>, client: Client, mut prng: Prng) {
+        while !*self.stop.borrow() {
+            match parcels::rename(&client, &mut prng).await {
+                Ok(()) => self.counts.lock().renames += 1,
+                Err(error) => {
+                    self.counts.lock().renames_failed += 1;
+                    self.failed("a rename", &error);
+                }
+            }
+            sleep(prng.duration(Duration::ZERO, THINK_MAX)).await;
+        }
+    }
+
+    async fn export(self: Arc<Self>, binary: PathBuf) {
+        while !*self.stop.borrow() {
+            match bank::export(&binary, &self.cluster.endpoints(1)).await {
+                Ok(balances) => {
+                    self.counts.lock().exports += 1;
+                    if let Err(violation) = balances.check("an export") {
+                        return self.findings.add(violation);
+                    }
+                }
+                Err(error) => {
+                    self.counts.lock().exports_failed += 1;
+                    *self.last_failure.lock() = Some(format!("an export: {error:#}"));
+                }
+            }
+            sleep(EXPORT_INTERVAL).await;
         }
     }
 
@@ -255,11 +319,18 @@ impl Shared {
             sleep(BACKUP_INTERVAL).await;
             let full = self.counts.lock().backups().is_multiple_of(CHAIN_LENGTH);
             match self.store.create(&self.cluster, full).await {
+                Ok(backup) if backup.cut != "moment" => {
+                    let seen = format!(
+                        "backup {} ends at a cut of the kind {}",
+                        backup.number, backup.cut
+                    );
+                    return self.findings.add(Violation::NotAtomic { seen });
+                }
                 Ok(backup) => {
                     let mut counts = self.counts.lock();
                     counts.full_backups += u64::from(backup.changes_since.is_none());
                     counts.incremental_backups += u64::from(backup.changes_since.is_some());
-                    counts.backups_of_one_moment += u64::from(backup.cut == "moment");
+                    counts.backups_of_one_moment += 1;
                     self.backups.lock().push(backup);
                 }
                 Err(error) => {
@@ -311,6 +382,7 @@ impl Shared {
 
 const THINK_MAX: Duration = Duration::from_millis(40);
 const READ_INTERVAL: Duration = Duration::from_millis(100);
+const EXPORT_INTERVAL: Duration = Duration::from_secs(1);
 const SCRIPT_READ_INTERVAL: Duration = Duration::from_secs(1);
 const SCRIPT_RACE: Duration = Duration::from_millis(500);
 const TELLER_PAUSE_MAX: Duration = Duration::from_secs(1);

@@ -49,6 +49,26 @@ pub struct BankCounts {
     pub snapshots: u64,
     /// Snapshots that failed.
     pub snapshots_failed: u64,
+    /// Scans of all accounts, in several pages.
+    pub scans: u64,
+    /// Such scans that failed.
+    pub scans_failed: u64,
+    /// Gets of all accounts.
+    pub gets: u64,
+    /// Such gets that failed.
+    pub gets_failed: u64,
+    /// Exports of all accounts.
+    pub exports: u64,
+    /// Such exports that failed.
+    pub exports_failed: u64,
+    /// Transactions that renamed a parcel.
+    pub renames: u64,
+    /// Such transactions that failed.
+    pub renames_failed: u64,
+    /// Counts of the parcels.
+    pub counts: u64,
+    /// Such counts that failed.
+    pub counts_failed: u64,
     /// Full backups.
     pub full_backups: u64,
     /// Incremental backups.
@@ -98,6 +118,11 @@ impl BankCounts {
             ("transfer by script", self.script_transfers == 0),
             ("read by script", has_readers && self.script_reads == 0),
             ("snapshot", has_readers && self.snapshots == 0),
+            ("scan", has_readers && self.scans == 0),
+            ("multi-key get", has_readers && self.gets == 0),
+            ("export", has_readers && self.exports == 0),
+            ("rename", has_readers && self.renames == 0),
+            ("count", has_readers && self.counts == 0),
             ("full backup", self.full_backups == 0),
             ("incremental backup", self.incremental_backups == 0),
         ];
@@ -150,6 +175,11 @@ impl BankCounts {
                 self.script_reads_failed,
             ),
             ("snapshot", self.snapshots, self.snapshots_failed),
+            ("scan", self.scans, self.scans_failed),
+            ("multi-key get", self.gets, self.gets_failed),
+            ("export", self.exports, self.exports_failed),
+            ("rename", self.renames, self.renames_failed),
+            ("count", self.counts, self.counts_failed),
             ("backup", self.backups(), self.backups_failed),
         ] {
             writeln!(page, "| {name} | {succeeded} | {failed} |")?;

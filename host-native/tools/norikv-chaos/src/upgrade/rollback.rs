@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Write as _};
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -31,6 +32,8 @@ pub struct RollbackReport {
     pub versions: (u16, u16),
     /// What the clients of a namespace did.
     pub etcd: EtcdCounts,
+    /// The scans that completed during the restarts.
+    pub scans: u64,
     /// The clients' operations and the verdicts.
     #[serde(flatten)]
     pub judgement: Judgement,
@@ -81,13 +84,20 @@ pub async fn rollback(
         }
         tokio::time::sleep(LOAD_AFTER_UPGRADE).await;
     };
+    let scans = AtomicU64::new(0);
     tokio::select! {
         () = run_steps => {}
+        Err(error) = scans::keep_scanning(&cluster, &scans) => findings.add(Violation::from_error(&error)),
         () = findings.first() => {}
         () = load.report_progress(progress, || restarts.lock().len() as u64) => {}
     }
     load.stop().await?;
     let seconds = load.started().elapsed().as_secs();
+    let scans = scans.into_inner();
+    if scans == 0 && !findings.any() {
+        let why = "no scan completed".to_owned();
+        findings.add(Violation::Inconclusive { why });
+    }
     let mut etcd = EtcdCounts::default();
     if let Err(error) = etcd_clients.stop_and_check(&mut etcd).await {
         findings.add(Violation::from_error(&error));
@@ -100,6 +110,7 @@ pub async fn rollback(
         seconds,
         versions: (older_version, cluster.version().await),
         etcd,
+        scans,
         restarts: restarts.into_inner(),
         judgement: load.judge().await,
     })
@@ -121,6 +132,7 @@ impl Outcome for RollbackReport {
         self.judgement.write_steps(page, head, columns, rows)?;
         let (older, newer) = self.versions;
         writeln!(page, "\nThe cluster version went from {older} to {newer}.")?;
+        writeln!(page, "{} scans were right.", self.scans)?;
         writeln!(page, "A namespace had {} revisions.", self.etcd.revisions)
     }
 }

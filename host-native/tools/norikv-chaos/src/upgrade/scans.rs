@@ -5,11 +5,13 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
-use norikv_client::{Client, Config, Consistency, Expect};
+use futures::future::try_join_all;
+use norikv_client::{Client, Config, Consistency, Expect, Item};
 use norikv_placement::shard_of;
 use norikv_types::Prng;
 
@@ -69,6 +71,43 @@ pub(super) async fn check(
         run.await.with_context(|| format!("after {stage}"))?;
     }
     Ok(())
+}
+
+/// Keeps one slow scan in progress for each node, which it asks first, and counts the `complete`
+/// ones. Each must list the keys that [`check`] has left. Returns only if one does not.
+pub(super) async fn keep_scanning(cluster: &Cluster, complete: &AtomicU64) -> Result<()> {
+    let client = |first| {
+        let mut config = Config::new(cluster.endpoints(first));
+        config.timeout = SCAN_TIMEOUT;
+        Client::new(config)
+    };
+    let expected = &scan_slowly(&client(1), Duration::ZERO).await?;
+    let scanners = cluster.nodes().into_iter().map(|node| async move {
+        loop {
+            let listed = scan_slowly(&client(node.number), PAGE_INTERVAL).await?;
+            if listed != *expected {
+                let (listed, expected) = (listed.len(), expected.len());
+                let message = format!("a scan of {listed} keys differs from the {expected} stored");
+                return Err::<(), _>(anyhow::Error::msg(message));
+            }
+            complete.fetch_add(1, Ordering::Relaxed);
+        }
+    });
+    try_join_all(scanners).await.map(drop)
+}
+
+async fn scan_slowly(client: &Client, page_interval: Duration) -> Result<Vec<Item>> {
+    let mut scan = client.scan_all(PREFIX.as_bytes(), Consistency::Linearizable);
+    let mut items = Vec::new();
+    while let Some(page) = scan
+        .next(SLOW_PAGE_KEYS)
+        .await
+        .context("a scan in progress")?
+    {
+        items.extend(page);
+        tokio::time::sleep(page_interval).await;
+    }
+    Ok(items)
 }
 
 /// The keys under [`PREFIX`], and what they should hold.
@@ -134,5 +173,9 @@ fn all_keys() -> impl Iterator<Item = Bytes> {
 
 const PREFIX: &str = "scanned/";
 const PAGE_KEYS: u32 = 50;
+/// With [`PAGE_INTERVAL`], a scan takes about four seconds, and so spans restarts.
+const SLOW_PAGE_KEYS: u32 = 10;
+const PAGE_INTERVAL: Duration = Duration::from_millis(200);
+const SCAN_TIMEOUT: Duration = Duration::from_secs(30);
 /// Time to build the indexes, so that one comparison reads them.
 const INDEX_WAIT: Duration = Duration::from_secs(3);

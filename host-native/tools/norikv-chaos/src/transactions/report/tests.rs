@@ -7,6 +7,11 @@ fn enough() -> BankCounts {
         script_transfers: 1,
         script_reads: 1,
         snapshots: 1,
+        scans: 1,
+        gets: 1,
+        exports: 1,
+        renames: 1,
+        counts: 1,
         full_backups: 1,
         incremental_backups: 2,
         ..BankCounts::default()
