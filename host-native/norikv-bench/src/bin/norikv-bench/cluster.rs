@@ -8,6 +8,7 @@
 pub(crate) mod allocations;
 mod args;
 mod backups;
+pub(crate) mod busy_scans;
 mod failover;
 mod idle;
 mod links;

@@ -16,6 +16,7 @@ use norikv_bench::{CountingAllocator, Machine, Run, Scratch, Times, meters};
 
 use cluster::ClusterArgs;
 use cluster::allocations::AllocationsArgs;
+use cluster::busy_scans::BusyScansArgs;
 use cluster::overload::OverloadArgs;
 use cluster::scale::ScaleArgs;
 use compare::CompareArgs;
@@ -38,6 +39,8 @@ enum What {
     /// Plots goodput and latency against offered load, up to ten times capacity, compared with
     /// etcd.
     Overload(OverloadArgs),
+    /// Runs ten scans per second beside writes to their keys, compared with etcd.
+    BusyScans(BusyScansArgs),
     /// Measures the cost of more nodes, more watches, and data sets larger than memory.
     Scale(ScaleArgs),
     /// Runs two builds of norikv at the same time, and compares their CPU time per operation.
@@ -91,6 +94,7 @@ fn main() -> Result<()> {
     match Arguments::parse().what {
         What::Cluster(args) => cluster::run(&args, &mut out),
         What::Overload(args) => args.run(&mut out),
+        What::BusyScans(args) => args.run(&mut out),
         What::Scale(args) => args.run(&mut out),
         What::Compare(args) => args.run(&mut out),
         What::Allocations(args) => args.run(&mut out),

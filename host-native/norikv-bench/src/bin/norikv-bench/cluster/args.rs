@@ -23,7 +23,7 @@ pub(crate) struct ClusterArgs {
     /// Systems, separated by commas [default: all that are installed].
     #[arg(long, value_delimiter = ',')]
     systems: Vec<Kind>,
-    /// Workloads, separated by commas [default: all but the transfers and backup].
+    /// Workloads, separated by commas [default: all but scan-per-group, the transfers and backup].
     #[arg(long, value_delimiter = ',')]
     workloads: Vec<Workload>,
     /// Numbers of clients, separated by commas [default: 1,16,64,256].
@@ -80,6 +80,8 @@ pub(super) enum Workload {
     Get,
     /// Linearizable scans of the 10 keys after a stored one; NoriKV over HTTP and etcd only.
     Scan,
+    /// Like scan, with `per_group` consistency; NoriKV over HTTP only.
+    ScanPerGroup,
     /// Linearizable scans of a prefix with a few keys; NoriKV over HTTP and etcd only.
     Prefix,
     /// Transfers among 10,000 accounts; http, client and etcd only.
@@ -123,9 +125,10 @@ pub(super) struct Plan {
 impl Workload {
     /// The workloads of clients, in the order in which they run: the reads come first, while all
     /// systems hold the same keys.
-    pub(super) const OF_CLIENTS: [Self; 8] = [
+    pub(super) const OF_CLIENTS: [Self; 9] = [
         Self::Get,
         Self::Scan,
+        Self::ScanPerGroup,
         Self::Prefix,
         Self::Put,
         Self::Backup,
@@ -154,7 +157,7 @@ impl Workload {
     }
 
     pub(super) const fn is_scan(self) -> bool {
-        matches!(self, Self::Scan | Self::Prefix)
+        matches!(self, Self::Scan | Self::ScanPerGroup | Self::Prefix)
     }
 
     /// The name of one operation in the tables.
@@ -163,6 +166,7 @@ impl Workload {
             Self::Put => "put",
             Self::Get => "get",
             Self::Scan => "10-key scan",
+            Self::ScanPerGroup => "10-key per-group scan",
             Self::Prefix => "prefix scan",
             Self::Transfer => "10,000-account transfer",
             Self::Transfer10 => "10-account transfer",
@@ -287,7 +291,7 @@ fn distinct_or_default<T: Copy + PartialEq>(given: &[T], default: &[T]) -> Vec<T
     distinct
 }
 
-fn find_in_path(program: &str) -> Option<PathBuf> {
+pub(super) fn find_in_path(program: &str) -> Option<PathBuf> {
     let directories = env::var_os("PATH")?;
     let mut paths = env::split_paths(&directories).map(|directory| directory.join(program));
     paths.find(|path| path.is_file())

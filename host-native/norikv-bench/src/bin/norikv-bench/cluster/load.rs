@@ -349,10 +349,15 @@ async fn read_loop(
     mut choice: Choice,
     sorted: Arc<SortedKeys>,
 ) -> Result<()> {
+    if let (Workload::ScanPerGroup, Connection::Http(http)) = (workload, &mut connection) {
+        http.scan_per_group();
+    }
     loop {
         let begin = Instant::now();
         let outcome = match workload {
-            Workload::Scan => sorted.scan_after(&mut connection, choice.draw()).await?,
+            Workload::Scan | Workload::ScanPerGroup => {
+                sorted.scan_after(&mut connection, choice.draw()).await?
+            }
             Workload::Prefix => sorted.scan_prefix(&mut connection, choice.draw()).await?,
             _ => get(&mut connection, choice.draw()).await?,
         };

@@ -150,6 +150,19 @@ pub(super) fn free_addresses() -> Result<[SocketAddr; 3]> {
     Ok([free(1)?, free(2)?, free(3)?])
 }
 
+/// Like [`free_addresses`], for any number. From the fourth on, they share the hosts of the first three.
+pub(super) fn distinct_free_addresses(count: usize) -> Result<Vec<SocketAddr>> {
+    let mut addresses = Vec::new();
+    while addresses.len() < count {
+        let drawn = free_addresses()?;
+        if !drawn.iter().any(|address| addresses.contains(address)) {
+            addresses.extend(drawn);
+        }
+    }
+    addresses.truncate(count);
+    Ok(addresses)
+}
+
 /// Each client has a socket.
 pub(super) fn raise_open_files_limit() -> Result<()> {
     let mut limit = getrlimit(Resource::Nofile);

@@ -88,7 +88,7 @@ impl Kind {
                     Self::Http | Self::Client | Self::Etcd | Self::EtcdUnshared
                 )
             }
-            Workload::Backup => matches!(self, Self::Http),
+            Workload::ScanPerGroup | Workload::Backup => matches!(self, Self::Http),
             Workload::Failover | Workload::Idle => false,
         }
     }

@@ -19,6 +19,7 @@ pub(super) fn markdown(report: &Report, with_threads: bool) -> String {
         Workload::Put,
         Workload::Get,
         Workload::Scan,
+        Workload::ScanPerGroup,
         Workload::Prefix,
         Workload::Backup,
         Workload::Transfer,

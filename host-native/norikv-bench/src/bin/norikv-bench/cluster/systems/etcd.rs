@@ -1,4 +1,4 @@
-//! Starts a three-member etcd cluster with the default settings.
+//! Starts an etcd cluster with the default settings.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -6,19 +6,25 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use crate::cluster::processes::{Processes, comma_separated, free_addresses};
+use crate::cluster::processes::{Processes, comma_separated, distinct_free_addresses};
 use crate::cluster::wire::etcd::Etcd;
 
-/// Starts the members and returns their addresses, with the leader's first.
+/// Starts three members and returns their addresses, with the leader's first.
 pub(crate) async fn start(
     program: &Path,
     directory: &Path,
 ) -> Result<(Processes, Vec<SocketAddr>)> {
-    let clients = free_addresses()?;
-    let mut peers = free_addresses()?;
-    while peers.iter().any(|peer| clients.contains(peer)) {
-        peers = free_addresses()?;
-    }
+    start_members(program, directory, 3).await
+}
+
+/// Like [`start`], with `count` members.
+pub(crate) async fn start_members(
+    program: &Path,
+    directory: &Path,
+    count: usize,
+) -> Result<(Processes, Vec<SocketAddr>)> {
+    let addresses = distinct_free_addresses(2 * count)?;
+    let (clients, peers) = addresses.split_at(count);
     let members = (1..).zip(peers);
     let members =
         comma_separated(members.map(|(number, peer)| format!("node-{number}=http://{peer}")));
@@ -43,9 +49,9 @@ pub(crate) async fn start(
 }
 
 /// Returns the leader. Fails unless every member responds.
-async fn leader(members: [SocketAddr; 3]) -> Result<SocketAddr> {
+async fn leader(members: &[SocketAddr]) -> Result<SocketAddr> {
     let mut leader = None;
-    for member in members {
+    for &member in members {
         if Etcd::connect(member).await?.leads().await? {
             leader = Some(member);
         }

@@ -22,6 +22,8 @@ pub(crate) struct Http {
     socket: Box<dyn Socket>,
     /// The HTTP version and headers that follow the path in every request.
     head: String,
+    /// Further parameters of every scan.
+    scan_parameters: &'static str,
     request: Vec<u8>,
     /// The body of a transfer.
     json: Vec<u8>,
@@ -81,10 +83,16 @@ impl Http {
         Ok(Self {
             socket,
             head,
+            scan_parameters: "",
             request: Vec::new(),
             json: Vec::new(),
             received: BytesMut::new(),
         })
+    }
+
+    /// Makes all further scans read each group at its own time.
+    pub(crate) const fn scan_per_group(&mut self) {
+        self.scan_parameters = "&consistency=per_group";
     }
 
     pub(super) async fn call(&mut self, call: Call<'_>) -> Result<Answer> {
@@ -104,7 +112,8 @@ impl Http {
                 let (prefix, after) = (str::from_utf8(prefix)?, str::from_utf8(after)?);
                 write!(
                     self.request,
-                    "GET /kv?prefix={prefix}&cursor={after}&limit={limit}"
+                    "GET /kv?prefix={prefix}&cursor={after}&limit={limit}{}",
+                    self.scan_parameters
                 )?;
             }
             Call::Transfer { from, to, amount } => {
