@@ -90,7 +90,7 @@ def test_scan_asks_for_no_more_than_its_limit(connect: Connect, node: MakeNode) 
     def page(cursor: str, *keys: str) -> Answer:
         entries = ({"key": key, **version(1)} for key in keys)
         answer = lines({"event": "cursor", "cursor": cursor}, *entries)
-        answer.headers = {"norikv-cursor": keys[-1]}
+        answer.headers = {"norikv-cursor": f"nkc1.{cursor}"}
         return answer
 
     store = node(page("c1", "a", "b"), page("c2", "c"))
@@ -100,7 +100,7 @@ def test_scan_asks_for_no_more_than_its_limit(connect: Connect, node: MakeNode) 
     asked = [
         [s.query.get(name) for name in ("limit", "cursor", "watch_cursor")] for s in store.seen
     ]
-    assert asked == [["2", None, None], ["1", "b", "c1"]]
+    assert asked == [["2", None, None], ["1", "nkc1.c1", "c1"]]
 
 
 def found(text: str, index: int) -> Answer:

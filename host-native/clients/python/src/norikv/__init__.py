@@ -12,6 +12,7 @@ from ._errors import (
     LockHeld,
     LockLost,
     PreconditionFailed,
+    SnapshotLost,
     Unavailable,
 )
 from ._lock import AsyncLock
@@ -43,6 +44,7 @@ __all__ = [
     "Op",
     "PreconditionFailed",
     "Scan",
+    "SnapshotLost",
     "Transaction",
     "TxnResult",
     "Unavailable",

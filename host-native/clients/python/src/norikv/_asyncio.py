@@ -16,7 +16,7 @@ from typing import Any, TypeVar, get_args
 
 import anyio
 
-from ._runtime import Addresses, Queue, Stop, Work
+from ._runtime import Addresses, Queue, Work, Worker
 from ._settings import Endpoint
 from ._sockets import Direction, Silence
 
@@ -99,23 +99,34 @@ class Asyncio:
     async def sleep(self, seconds: float) -> None:
         await asyncio.sleep(seconds)
 
-    def spawn(self, work: Work) -> Stop:
-        workers = self._state().workers
-        stopped: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
+    def spawn(self, work: Work) -> Worker:
+        workers, loop, pid = self._state().workers, asyncio.get_running_loop(), os.getpid()
+        stopped: asyncio.Future[bool] = loop.create_future()
 
         async def pause(seconds: float) -> bool:
             await asyncio.wait([stopped], timeout=seconds)
             return not stopped.done()
 
+        def is_running() -> bool:
+            return os.getpid() == pid and not task.done() and not loop.is_closed()
+
+        def interrupt() -> None:
+            if is_running():
+                # Another thread may close the loop at any point.
+                with contextlib.suppress(RuntimeError):
+                    loop.call_soon_threadsafe(_settle, stopped, True)
+
         async def stop() -> None:
-            if not task.done():
+            if is_running() and asyncio.get_running_loop() is loop:
                 _settle(stopped, True)
                 await asyncio.wait([task])
+            else:
+                interrupt()
 
         task = asyncio.create_task(work(pause))
         workers.add(task)
         task.add_done_callback(workers.discard)
-        return stop
+        return Worker(interrupt, stop, is_running)
 
     async def shield(
         self, cleanup: Coroutine[Any, Any, T], cause: BaseException | None = None

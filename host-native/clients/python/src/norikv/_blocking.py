@@ -52,12 +52,23 @@ def _next(step: Coroutine[Any, Any, T]) -> T:
 
 
 class Scan(_Wrapper[AsyncScan]):
-    """The entries of a range. After an error, the iteration can go on."""
+    """The entries of a range. After an error other than `SnapshotLost`, the iteration can go on.
+
+    It keeps its snapshot until it ends, is closed or is collected.
+    """
+
+    close = _blocking(AsyncScan.aclose)
 
     @property
     def cursor(self) -> str:
         """A watch from here misses no change after the scan. It may repeat some that it showed."""
         return self._inner.cursor
+
+    def __enter__(self) -> "Scan":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
 
     def __iter__(self) -> "Scan":
         return self

@@ -95,7 +95,10 @@ class AsyncClient:
         atomic: bool = False,
         consistency: Consistency = "linearizable",
     ) -> list[bytes | None]:
-        """The values of up to 1,024 keys. With `atomic`, they are those of one moment."""
+        """The values of up to 1,024 keys, by default at one moment.
+
+        Below cluster version 7, that needs `atomic`.
+        """
         if isinstance(keys, Data) or not isinstance(keys, Iterable):
             raise invalid("keys must be a list of keys")
         listed = [to_bytes("key", key) for key in keys]
@@ -192,7 +195,8 @@ class AsyncClient:
         """Lists the keys with `prefix`, from `start` up to but excluding `end`, in byte order.
 
         It ends after `limit` entries. With `keys_only`, their values are empty. With `delimiter`,
-        it lists one level of a tree, without values.
+        it lists one level of a tree, without values. By default, all entries show one snapshot. If
+        that is lost, the iteration raises `SnapshotLost`.
         """
         bounds = range_query(prefix=prefix, start=start, end=end)
         query: Query = {

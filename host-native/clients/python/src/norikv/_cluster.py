@@ -12,14 +12,14 @@ import random
 import ssl
 import time
 from collections.abc import Callable, Collection, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, TypeVar
 
 from ._connection import Connection
 from ._errors import Applied, Error, Unavailable, from_body, invalid, uncertain
 from ._pool import Pool
 from ._request import Request, Stopwatch
-from ._runtime import Queue, Runtime
+from ._runtime import Queue, Runtime, Worker
 from ._settings import Endpoint, Settings
 from ._sockets import Silence
 
@@ -34,6 +34,8 @@ _AVOID_SECONDS = 10.0
 _DOUBLINGS_MAX = 4
 _OVERLOAD_DELAY = 0.25
 _OVERLOAD_RETRIES_MAX = 8
+# At 150 ms of latency, a contended snapshot takes 4 s, after up to 10 s of waiting for its turn.
+_SNAPSHOT_WAIT = 15.0
 
 
 @dataclass(eq=False)
@@ -94,10 +96,12 @@ class Cluster:
         self.overload_retries: set[Attempts] = set()
         # The waiters for locks whose request a node is holding.
         self.long_polls: set[object] = set()
+        # The workers that keep the snapshots of open scans.
+        self.pin_workers: set[Worker] = set()
+        self.is_closed = False
         self._tls = settings.tls
         self._preferred = 0
         self._served_at = -math.inf
-        self._is_closed = False
 
     async def call(
         self,
@@ -124,6 +128,10 @@ class Cluster:
             while True:
                 timeout = await attempts.next()
                 node = self.choose(without=attempts.excluded)
+                if request.may_take_snapshot and attempts.is_slow:
+                    node = attempts.busy_node or node
+                    spare = attempts.deadline - time.monotonic() - timeout
+                    request = replace(request, wait=min(max(spare, 0), _SNAPSHOT_WAIT))
                 try:
                     if attempts.overloads > 0:
                         self.overload_retries.add(attempts)
@@ -175,7 +183,7 @@ class Cluster:
         self, node: Node, request: Request, timeout: float, deadline: float
     ) -> Connection:
         """Makes one attempt, up to the head of a successful response."""
-        if self._is_closed:
+        if self.is_closed:
             raise invalid("the client is closed", "create a new client")
         message = (request.as_form() or request).encode(node.headers, timeout, deadline)
         connection = node.pool.take() or await self._connect(node, timeout)
@@ -185,7 +193,7 @@ class Cluster:
         except BaseException as cause:
             self._abort(node, connection, cause, "unknown")
             raise
-        if status == 200:
+        if status == request.status:
             if connection.headers.get(b"content-encoding", b"identity") != b"identity":
                 connection.close()
                 raise _bad_response(node, "a compressed body; turn off compression in the proxy")
@@ -198,8 +206,14 @@ class Cluster:
         try:
             # A cancelled task may still be releasing its lock.
             await self.runtime.wait_for_cleanups()
+            # Each worker releases its pin. They do so concurrently.
+            pin_workers = self.pin_workers.copy()
+            for worker in pin_workers:
+                worker.interrupt()
+            for worker in pin_workers:
+                await worker.stop()
         finally:
-            self._is_closed = True
+            self.is_closed = True
             for node in self.nodes:
                 node.pool.close()
         await self.runtime.stop()
@@ -267,6 +281,8 @@ class Attempts:
         self.overloads = 0
         # The nodes that were tried since one rejected the token.
         self.excluded: set[Node] = set()
+        # The node whose `timed_out` has just made the call slow. The next one may be frozen.
+        self.busy_node: Node | None = None
         self._cluster = cluster
         self._timeout = timeout
         self._attempt_timeout = attempt_timeout
@@ -276,6 +292,11 @@ class Attempts:
         self._causes: dict[Node, Error] = {}
         self._rejection: Error | None = None
         self._untrusted: set[Node] = set()
+
+    @property
+    def is_slow(self) -> bool:
+        """Whether the request seems to need more time. One timeout may be its node's fault."""
+        return self._timeouts >= min(len(self._cluster.nodes), 2)
 
     async def next(self) -> float:
         """Waits until the next attempt is due, and returns its timeout."""
@@ -297,6 +318,7 @@ class Attempts:
     def failed(self, node: Node, error: Error) -> None:
         """Records a failed attempt. Raises the rejection of the token once that is final."""
         self._cluster.leave(node)
+        was_slow = self.is_slow
         self._failures += 1
         self.overloads = self.overloads + 1 if error.code == "overloaded" else 0
         if isinstance(error, NoAnswer):
@@ -307,6 +329,8 @@ class Attempts:
         else:
             # A longer timeout also lets the request wait longer for admission.
             self._timeouts += error.code in ("timed_out", "overloaded")
+        is_busy = self.is_slow and not was_slow and error.code == "timed_out"
+        self.busy_node = node if is_busy and self._rejection is None else None
         if _detail(error) >= _detail(self._causes.get(node, error)):
             self._causes.pop(node, None)
             self._causes[node] = error

@@ -50,6 +50,10 @@ class Compacted(Error):
     """No node has the events after a watch's cursor."""
 
 
+class SnapshotLost(Error):
+    """The snapshot of a scan or a count no longer exists. Start it again."""
+
+
 class LockHeld(PreconditionFailed):
     """Another client held the lock for the whole wait."""
 
@@ -78,6 +82,7 @@ _CLASSES: dict[str, type[Error]] = {
     "overloaded": Unavailable,
     "precondition_failed": PreconditionFailed,
     "several_groups": Invalid,
+    "snapshot_lost": SnapshotLost,
     "timed_out": Unavailable,
     "too_large": Invalid,
     "unauthenticated": Denied,

@@ -37,7 +37,8 @@ async def get(
             raise ValueError("the ETag is not a valid version")
         return reply.body
 
-    request = Request("GET", "/kv/", {"key": key, "consistency": to_consistency(consistency)})
+    level = to_consistency(consistency, is_one_key=True)
+    request = Request("GET", "/kv/", {"key": key, "consistency": level})
     try:
         return await cluster.call(request, parse)
     except Error as error:
@@ -54,8 +55,11 @@ async def get_entries(
         return [entry_in(body, key) if body["exists"] else None for key, body in results]
 
     body = to_json({"keys_b64": [to_base64("key", key) for key in keys]})
-    query: Query = {"atomic": bool(atomic), "consistency": to_consistency(consistency)}
-    request = Request("POST", "/get", query, body)
+    level = to_consistency(consistency, is_one_key=len(keys) == 1)
+    query: Query = {"atomic": bool(atomic), "consistency": level}
+    request = Request(
+        "POST", "/get", query, body, may_take_snapshot=level is None and len(keys) > 1
+    )
     return await cluster.call(request, parse) if keys else []
 
 

@@ -66,7 +66,7 @@ class Lease:
             if not await self._wait_and_take(deadline):
                 return None
         token = self._version
-        self._stop_renewing = self._cluster.runtime.spawn(self._keep)
+        self._stop_renewing = self._cluster.runtime.spawn(self._keep).stop
         return token
 
     async def release(self, timeout: float) -> bool:

@@ -72,14 +72,18 @@ class Request:
     idempotency: Idempotency | None = None
     # How long the node may hold the request on purpose. That time is not silence.
     wait: float = 0
-    # The response never ends, so the request has no time limit at the node.
-    is_endless: bool = False
+    # False if the node applies no time limit: the response never ends, or comes at once.
+    has_timeout: bool = True
+    # It may need a new snapshot of a range that is being written, which can take many seconds.
+    may_take_snapshot: bool = False
+    # That of a successful response.
+    status: int = 200
 
     def encode(self, node_headers: Mapping[str, str], timeout: float, deadline: float) -> bytes:
         """The HTTP message of one attempt."""
         # A node that waits for a frozen leader responds first, and does not seem frozen itself.
         node_ms = min(max(int(timeout * 750 + self.wait * 1000), 1), _TIMEOUT_MS_MAX)
-        target = self.target(None if self.is_endless else node_ms)
+        target = self.target(node_ms if self.has_timeout else None)
         if len(target) > _URL_BYTES_MAX:
             raise invalid("the request does not fit into a URL")
         headers = {**node_headers, **self.headers}
@@ -118,11 +122,7 @@ class Request:
                 raise Invalid("too_large", message, "no", "make it smaller")
             if value is not None and value is not False:
                 text = "true" if value is True else str(value) if isinstance(value, int) else value
-                escaped = quote(text, safe="")
-                if name == "cursor" and escaped.startswith("nkc1."):
-                    # The cursor is a key. Unescaped, a node could read it as a token.
-                    escaped = "%6E" + escaped[1:]
-                pairs.append(f"{name}={escaped}")
+                pairs.append(f"{name}={quote(text, safe='')}")
         return f"{self.path}?{'&'.join(pairs)}".encode()
 
 

@@ -12,6 +12,7 @@ import threading
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from contextlib import AbstractAsyncContextManager
+from dataclasses import dataclass
 from typing import Any, Literal, Protocol, TypeVar
 
 from ._settings import Endpoint
@@ -27,6 +28,18 @@ Stop = Callable[[], Awaitable[None]]
 Queue = Literal["calls", "locks"]
 # The result of `getaddrinfo`.
 Addresses = Sequence[tuple[Any, ...]]
+
+
+@dataclass(frozen=True, eq=False)
+class Worker:
+    """Work in the background."""
+
+    # Ends its pause. This takes no mutex and never waits, so a finalizer may call it on any thread.
+    interrupt: Callable[[], None]
+    # Interrupts it, and waits for its end.
+    stop: Stop
+    # False in a forked child.
+    is_running: Callable[[], bool]
 
 
 class Runtime(Protocol):
@@ -46,8 +59,8 @@ class Runtime(Protocol):
 
     async def sleep(self, seconds: float) -> None: ...
 
-    def spawn(self, work: Work) -> Stop:
-        """Starts `work` in the background. The result stops it, and waits for its end."""
+    def spawn(self, work: Work) -> Worker:
+        """Starts `work` in the background."""
 
     async def shield(
         self, cleanup: Coroutine[Any, Any, T], cause: BaseException | None = None
@@ -98,7 +111,7 @@ class Blocking:
     async def sleep(self, seconds: float) -> None:
         time.sleep(seconds)  # noqa: ASYNC251
 
-    def spawn(self, work: Work) -> Stop:
+    def spawn(self, work: Work) -> Worker:
         pid = os.getpid()
         # Releasing it stops the work. `Event.set` could deadlock in a signal handler.
         running = threading.Lock()
@@ -107,12 +120,16 @@ class Blocking:
         async def pause(seconds: float) -> bool:
             return not running.acquire(timeout=min(seconds, threading.TIMEOUT_MAX))
 
+        def interrupt() -> None:
+            if os.getpid() == pid:
+                # Both the work's owner and the client's `close` may stop it.
+                with contextlib.suppress(RuntimeError):
+                    running.release()
+
         async def stop() -> None:
             if os.getpid() != pid:
                 return
-            # Both the lock's release and the client's `close` may stop the work.
-            with contextlib.suppress(RuntimeError):
-                running.release()
+            interrupt()
             # The garbage collector may run a release on any thread.
             if thread.is_alive() and thread is not threading.current_thread():
                 thread.join()
@@ -126,7 +143,7 @@ class Blocking:
         thread = threading.Thread(target=run, name="norikv", daemon=True)
         self._stops.add(stop)
         thread.start()
-        return stop
+        return Worker(interrupt, stop, lambda: os.getpid() == pid and stop in self._stops)
 
     async def shield(
         self, cleanup: Coroutine[Any, Any, T], cause: BaseException | None = None

@@ -11,7 +11,7 @@ from ._errors import invalid
 
 Data = bytes | bytearray | memoryview | str
 Duration = float | timedelta
-Consistency = Literal["linearizable", "lease", "follower", "stale_ok"]
+Consistency = Literal["linearizable", "per_group", "lease", "follower", "stale_ok"]
 
 # The default of an argument for which `None` is a mistake, or means something else.
 OMITTED: Any = ...
@@ -101,8 +101,11 @@ def to_expiry(
     return {}
 
 
-def to_consistency(level: Consistency) -> str | None:
+def to_consistency(level: Consistency, *, is_one_key: bool = False) -> str | None:
     """The query parameter, which is left out for the default."""
+    if level == "per_group":
+        # Release 0.1.3 rejects this name. These levels give the same guarantee.
+        level = "linearizable" if is_one_key else "follower"
     if level == "linearizable":
         return None
     if level not in get_args(Consistency):

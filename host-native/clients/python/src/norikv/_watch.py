@@ -180,7 +180,7 @@ class AsyncWatch:
 
     async def _connect(self, timeout: float) -> None:
         query: Query = {**self._query, "cursor": self._page.after}
-        request = Request("GET", "/watch", query, wait=_FIRST_POLL, is_endless=True)
+        request = Request("GET", "/watch", query, wait=_FIRST_POLL, has_timeout=False)
         deadline = time.monotonic() + timeout
         self._stream = await self._cluster.open(self._node, request, timeout, deadline)
         self._node.pool.add_watch(self._stream)
