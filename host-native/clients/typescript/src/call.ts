@@ -17,6 +17,8 @@ import { type Query, queryString, randomHex } from "./wire.ts";
 
 const OVERLOAD_DELAY_MS = 250;
 const OVERLOAD_RETRIES_MAX = 8;
+/** At 150 ms of latency, a contended snapshot takes 4 s, after up to 10 s of waiting for its turn. */
+const SNAPSHOT_HOLD_MS = 15_000;
 /** Keeps the age of a repeated upload well below the ten minutes that a group remembers its key. */
 const REPEATED_UPLOAD_MS_MAX = 120_000;
 
@@ -43,6 +45,8 @@ export interface Request<T> {
   signal?: AbortSignal | undefined;
   /** How long the node may hold the request on purpose. That time is not silence. */
   holdMs?: number;
+  /** It may need a new snapshot of a range that is being written, which can take many seconds. */
+  mayTakeSnapshot?: boolean;
   /** Decodes a successful response. */
   parse: (body: Bytes, headers: ResponseHeaders) => T;
   /** The error within a successful response, if another attempt may get further. */
@@ -92,7 +96,7 @@ export async function retry<T>(
   timeoutMs = cluster.timeoutMs,
   attemptTimeoutMs = cluster.attemptTimeoutMs,
 ): Promise<T> {
-  const { idempotency, signal, holdMs = 0 } = request;
+  const { idempotency, signal } = request;
   signal?.throwIfAborted();
   checkSize(request);
   const size = request.body?.length ?? 0;
@@ -101,11 +105,18 @@ export async function retry<T>(
   const failures = new Failures(cluster);
   let wasOverloaded = false;
   let isLineSlow = false;
+  // One timeout may be its node's fault. After two, the snapshot seems to need more time.
+  const isSnapshotSlow = (silences: number) =>
+    request.mayTakeSnapshot === true && silences >= Math.min(cluster.origins.length, 2);
   for (let attempts = 1, silences = 0, overloads = 0; ; attempts++) {
     const isOverloadRetry = wasOverloaded;
     if (isOverloadRetry) cluster.overloadRetries++;
     const origin = failures.pick();
-    const silenceMs = Math.min(holdMs + cluster.silenceMs(silences, attemptTimeoutMs), leftMs());
+    const plainMs = cluster.silenceMs(silences, attemptTimeoutMs);
+    const holdMs = isSnapshotSlow(silences)
+      ? Math.min(Math.max(leftMs() - plainMs, 0), SNAPSHOT_HOLD_MS)
+      : (request.holdMs ?? 0);
+    const silenceMs = Math.min(holdMs + plainMs, leftMs());
     const exchange = new Exchange(origin, () => Math.min(silenceMs, leftMs()), signal);
     const extensionMs = uploadExtensionMs(idempotency, isLineSlow, timeoutMs);
     const upload =
@@ -116,7 +127,7 @@ export async function retry<T>(
     try {
       const [body, headers] = await exchange.request(
         cluster.send,
-        encode(request, silenceMs, extensionMs),
+        encode(request, { silenceMs, extensionMs, holdMs }),
       );
       const result = exchange.decode(() => request.parse(body, headers));
       const unfinished = request.unfinished?.(result);
@@ -129,7 +140,7 @@ export async function retry<T>(
       if (!(error instanceof NoriKVError)) throw error;
       if (idempotency && error.applied !== "no") idempotency.maybeApplied = true;
       // A caller who aborts sooner than an attempt times out must still get to another node.
-      if (signal?.aborted && holdMs === 0) cluster.leave(origin);
+      if (signal?.aborted && !request.holdMs) cluster.leave(origin);
       signal?.throwIfAborted();
       wasOverloaded = error.code === "overloaded";
       if (exchange.wasSilent && upload?.isNodeAlive) isLineSlow = true;
@@ -140,7 +151,10 @@ export async function retry<T>(
       // node, and must not hide an earlier cause.
       const wasCutShort = ranOut && silenceMs < holdMs + attemptTimeoutMs / 2;
       const final = failures.finalError(origin, error, isTransient(error));
-      if (!wasCutShort && (isTransient(error) || error.code === "bad_response")) {
+      // The first long attempt stays at a node that has responded. The next one may be frozen.
+      const isBusy =
+        error.code === "timed_out" && isSnapshotSlow(silences) && !isSnapshotSlow(silences - 1);
+      if (!wasCutShort && !isBusy && (isTransient(error) || error.code === "bad_response")) {
         cluster.failed(origin, error);
       }
       if (final) {
@@ -195,8 +209,11 @@ async function waitAfterOverload(
 }
 
 /** The HTTP request of one attempt. */
-function encode<T>(request: Request<T>, silenceMs: number, extensionMs: number): HttpRequest {
-  const { method, path, query = {}, body = null, idempotency, holdMs = 0 } = request;
+function encode<T>(
+  request: Request<T>,
+  { silenceMs, extensionMs, holdMs }: { silenceMs: number; extensionMs: number; holdMs: number },
+): HttpRequest {
+  const { method, path, query = {}, body = null, idempotency } = request;
   const headers = { ...request.headers };
   if (idempotency) headers["idempotency-key"] = idempotency.text;
   if (idempotency?.hasKnownAge) {

@@ -43,7 +43,7 @@ export class BaseClient {
     return (await call(this.#cluster, keys.getMany([key], false, options)))[0];
   }
 
-  /** The values of up to 1,024 keys. `atomic` reads them at one moment. */
+  /** The values of up to 1,024 keys, by default at one moment. Below cluster version 7, that needs `atomic`. */
   async getMany(
     names: readonly Data[],
     options: ReadOptions & { atomic?: boolean | undefined } = {},
@@ -109,7 +109,7 @@ export class BaseClient {
     return batch(this.#cluster, writes, options);
   }
 
-  /** The entries of a range in byte order. It fetches a page at a time. */
+  /** The entries of a range in byte order. It fetches a page at a time, by default of one snapshot. */
   scan(options: ranges.ScanOptions = {}): ranges.Scan {
     return ranges.scan(this.#cluster, options);
   }

@@ -13,6 +13,7 @@ export type ErrorCode =
   | "not_a_number"
   | "overflow"
   | "compacted"
+  | "snapshot_lost"
   | "idempotency_expired"
   | "precondition_failed"
   | "too_large"

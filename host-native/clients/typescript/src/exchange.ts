@@ -51,11 +51,11 @@ export class Exchange implements Receiver {
     private readonly signal?: AbortSignal,
   ) {}
 
-  /** Returns a successful response, and throws the error of any other. */
-  async request(send: Send, request: HttpRequest): Promise<[Bytes, ResponseHeaders]> {
+  /** Returns a response with `status`, and throws the error of any other. */
+  async request(send: Send, request: HttpRequest, status = 200): Promise<[Bytes, ResponseHeaders]> {
     this.#start(send, request);
     while (this.#state !== "complete" || !this.#head) await this.#progress();
-    if (this.#head.status !== 200) throw this.#rejection(this.#head.status);
+    if (this.#head.status !== status) throw this.#rejection(this.#head.status);
     this.#checkEncoding(this.#head.headers);
     return [this.#take(), this.#head.headers];
   }

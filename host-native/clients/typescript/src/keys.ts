@@ -31,7 +31,7 @@ export function get(key: Data, options: ReadOptions): Request<{ value: Bytes; tt
   return {
     method: "GET",
     path: "/kv/",
-    query: { key: bytes("key", key), consistency: consistencyOf(options) },
+    query: { key: bytes("key", key), consistency: consistencyOf(options, 1) },
     signal: signalOf(options),
     parse: (value, headers) => {
       // A page that another server sends for every path must not pass as a value.
@@ -47,10 +47,12 @@ export function getMany(
   options: ReadOptions,
 ): Request<(Entry | undefined)[]> {
   const copies = list("keys", keys).map((key) => bytes("key", key));
+  const consistency = consistencyOf(options, copies.length);
   return {
     method: "POST",
     path: "/get",
-    query: { atomic, consistency: consistencyOf(options) },
+    query: { atomic, consistency },
+    mayTakeSnapshot: !consistency && copies.length > 1,
     signal: signalOf(options),
     body: formatJson({ keys_b64: copies.map(base64) }),
     parse: (body) => {

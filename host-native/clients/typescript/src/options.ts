@@ -4,7 +4,7 @@ import { only } from "./arguments.ts";
 import { IdempotencyKey } from "./call.ts";
 import { invalid } from "./error.ts";
 
-const LEVELS = ["linearizable", "lease", "follower", "stale_ok"] as const;
+const LEVELS = ["linearizable", "per_group", "lease", "follower", "stale_ok"] as const;
 
 export type Consistency = (typeof LEVELS)[number];
 
@@ -37,7 +37,11 @@ export function signalOf({ signal }: CallOptions): AbortSignal | undefined {
   throw invalid("signal must be an AbortSignal");
 }
 
-export function consistencyOf({ consistency }: ReadOptions): Consistency | undefined {
+/** The query parameter, which is left out for the default. `keys` is the number of keys to read. */
+export function consistencyOf({ consistency }: ReadOptions, keys = Infinity): string | undefined {
+  if (consistency === "linearizable") return undefined;
+  // Release 0.1.3 rejects this name. These levels give the same guarantee.
+  if (consistency === "per_group") return keys === 1 ? undefined : "follower";
   if (consistency === undefined || LEVELS.includes(consistency)) return consistency;
   throw invalid(`consistency must be one of ${LEVELS.join(", ")}`);
 }

@@ -3,7 +3,7 @@
 import { type Bytes, type Data, flag, only, optionalBytes, whole } from "./arguments.ts";
 import { IdempotencyKey, type Request, call } from "./call.ts";
 import type { Cluster } from "./cluster.ts";
-import { NoriKVError, invalid, uncertain } from "./error.ts";
+import { NoriKVError, hasCode, invalid, uncertain } from "./error.ts";
 import {
   type CallOptions,
   type ReadOptions,
@@ -11,6 +11,8 @@ import {
   consistencyOf,
   signalOf,
 } from "./options.ts";
+import { Pin } from "./pin.ts";
+import type { ResponseHeaders } from "./transport.ts";
 import {
   type Entry,
   type ItemBody,
@@ -45,7 +47,10 @@ export interface ScanEntry extends Entry {
   folder?: true;
 }
 
-/** Each iteration scans from the start. */
+/**
+ * Each iteration scans from the start. By default it shows one snapshot, or fails with
+ * `snapshot_lost`. An iterator keeps its snapshot until it ends, is closed or is collected.
+ */
 export interface Scan extends AsyncIterable<ScanEntry> {
   /**
    * A watch from here misses no change that the scan lacks. It may repeat changes that later pages
@@ -62,6 +67,12 @@ export interface DeleteRangeOptions extends Range, CallOptions {
 }
 
 const PARTS = ["prefix", "start", "end"] as const;
+
+/** With many groups, the header would be too large for a proxy. */
+const CURSOR_IN_BODY = "watch-cursor=body";
+const ONE_SNAPSHOT = "snapshot";
+/** How often a read starts again if it loses its snapshot before it has delivered anything. */
+const RESTARTS_MAX = 3;
 
 export function scan(cluster: Cluster, options: ScanOptions): Scan {
   only("scan", options, [
@@ -84,34 +95,67 @@ export function scan(cluster: Cluster, options: ScanOptions): Scan {
     delimiter: optionalBytes("delimiter", options.delimiter),
   };
   let position: string | undefined;
+
+  async function* entries(pin: Pin) {
+    let previous: Page | undefined;
+    let hasDelivered = false;
+    try {
+      for (let left = limit, restarts = 0; left > 0;) {
+        // A request for the first few keys must not make the nodes pin a snapshot.
+        const isStrict = !query.consistency && (previous !== undefined || left > pageSize);
+        const cursors = { cursor: previous?.cursor, watch_cursor: previous?.position };
+        const pageQuery = { ...query, ...cursors, limit: Math.min(pageSize, left) };
+        let page: Page;
+        try {
+          page = await scanPage(cluster, pageQuery, isStrict, signal);
+          checkSnapshot(previous?.continuity, page.continuity);
+        } catch (error) {
+          if (!hasCode(error, "snapshot_lost")) throw error;
+          pin.forget();
+          if (hasDelivered || ++restarts > RESTARTS_MAX) throw error;
+          previous = undefined;
+          continue;
+        }
+        previous = page;
+        position = page.position;
+        left = page.cursor === undefined ? 0 : left - page.entries.length;
+        // Without the preference, a page pins only if it is shorter than its limit.
+        const isPinned = hasSnapshot(page.continuity) && (isStrict || left > 0);
+        if (isPinned && page.cursor !== undefined) pin.keep(page.cursor);
+        else pin.forget();
+        if (left <= 0) pin.release();
+        hasDelivered ||= page.entries.length > 0;
+        yield* page.entries;
+      }
+    } finally {
+      pin.release();
+    }
+  }
+
   return {
     get cursor() {
       // A watch without a cursor would begin now, and miss changes in silence.
       if (!position) throw invalid("the scan has no cursor yet", "iterate over it first");
       return position;
     },
-    async *[Symbol.asyncIterator]() {
-      let next: Query = {};
-      for (let left = limit; left > 0;) {
-        const pageQuery = { ...query, ...next, limit: Math.min(pageSize, left) };
-        const page = await scanPage(cluster, pageQuery, signal);
-        position = page.position;
-        // The caller may change the bytes of a key that it was given.
-        next = { cursor: page.entries.at(-1)?.key.slice(), watch_cursor: position };
-        left = page.hasMore ? left - page.entries.length : 0;
-        yield* page.entries;
-      }
+    [Symbol.asyncIterator]() {
+      const pin = new Pin(cluster);
+      const iterator = entries(pin);
+      pin.attach(iterator, signal);
+      return iterator;
     },
   };
 }
 
-function scanPage(cluster: Cluster, query: Query, signal?: AbortSignal) {
+type Page = Awaited<ReturnType<typeof scanPage>>;
+
+function scanPage(cluster: Cluster, query: Query, isStrict: boolean, signal?: AbortSignal) {
   return call(cluster, {
     method: "GET",
     path: "/kv",
     query,
-    // With many groups, the header would be too large for a proxy.
-    headers: { prefer: "watch-cursor=body" },
+    headers: { prefer: isStrict ? `${CURSOR_IN_BODY}, ${ONE_SNAPSHOT}` : CURSOR_IN_BODY },
+    mayTakeSnapshot: !query.consistency,
     signal,
     parse: (body, headers) => {
       const [lines, rest] = splitLines(body);
@@ -121,7 +165,8 @@ function scanPage(cluster: Cluster, query: Query, signal?: AbortSignal) {
         const item = parseJson(line) as ItemBody & { folder?: boolean };
         return { ...entryOf({ value: "", ...item }), ...(item.folder && { folder: true }) };
       });
-      return { entries, position, hasMore: headers.get("norikv-cursor") !== null };
+      const cursor = headers.get("norikv-cursor") ?? undefined;
+      return { entries, position, cursor, continuity: continuityOf(headers) };
     },
   });
 }
@@ -132,11 +177,31 @@ export async function count(cluster: Cluster, options: Range & ReadOptions): Pro
   return countInSteps(cluster, { method: "GET", path: "/count", query, signal: signalOf(options) });
 }
 
-async function countInSteps(cluster: Cluster, request: Omit<Request<unknown>, "parse">) {
+type CountRequest = Omit<Request<unknown>, "parse" | "unfinished">;
+
+async function countInSteps(cluster: Cluster, request: CountRequest) {
+  const strict = { ...request, headers: { prefer: ONE_SNAPSHOT }, mayTakeSnapshot: true };
+  for (let restarts = 0; ; restarts++) {
+    try {
+      return await countOnce(cluster, request.query?.consistency ? request : strict);
+    } catch (error) {
+      if (!hasCode(error, "snapshot_lost") || restarts === RESTARTS_MAX) throw error;
+    }
+  }
+}
+
+async function countOnce(cluster: Cluster, request: CountRequest) {
   const query = { ...request.query };
   let sum = 0;
+  let previous: string | undefined;
   do {
-    const step = await call(cluster, { ...request, query, parse: progress });
+    const step = await call(cluster, {
+      ...request,
+      query,
+      parse: (body, headers) => ({ ...progress(body), continuity: continuityOf(headers) }),
+    });
+    checkSnapshot(previous, step.continuity);
+    previous = step.continuity;
     sum += step.keys;
     query.continuation = step.continuation;
   } while (query.continuation);
@@ -191,6 +256,22 @@ function rangeQuery({ prefix, start, end }: Range) {
     from: optionalBytes("start", start),
     to: optionalBytes("end", end),
   };
+}
+
+/** How a response relates to the previous one: `new`, `same` or `none`. */
+function continuityOf(headers: ResponseHeaders): string {
+  return headers.get("norikv-snapshot") ?? "none";
+}
+
+function hasSnapshot(continuity: string | undefined): boolean {
+  return continuity === "new" || continuity === "same";
+}
+
+/** A node continues on another snapshot if a proxy has removed the preference. */
+function checkSnapshot(previous: string | undefined, continuity: string): void {
+  if (!hasSnapshot(previous) || continuity === "same") return;
+  const next = "discard what was read, and start again";
+  throw new NoriKVError("snapshot_lost", "the snapshot no longer exists", "no", next);
 }
 
 function progress(body: Bytes) {

@@ -53,8 +53,6 @@ export function queryString(query: Query): string {
     let escaped = "";
     if (typeof value === "object") for (const byte of value) escaped += ESCAPED[byte] ?? "";
     else escaped = encodeURIComponent(String(value));
-    // A scan's cursor is a key. Unescaped, a node could read it as a token.
-    if (name === "cursor") escaped = escaped.replace(/^nkc1\./, "%6Ekc1.");
     pairs += `${pairs && "&"}${name}=${escaped}`;
   }
   return pairs;

@@ -126,7 +126,7 @@ test("a scan passes on both cursors, and asks for no more than its limit", async
       { event: "cursor", cursor: position },
       { key_b64, version: version(1) },
     ];
-    return json(ndjson(lines), 200, { "norikv-cursor": "more" });
+    return json(ndjson(lines), 200, { "norikv-cursor": "nkc1.more" });
   };
   const { endpoint, seen } = await node(t, page("/g==", "first"), page("/w==", "second"));
   const scan = new Client(endpoint).scan({ limit: 2, keysOnly: true });
@@ -134,7 +134,7 @@ test("a scan passes on both cursors, and asks for no more than its limit", async
   const keys = [];
   for await (const { key } of scan) keys.push(...key);
   assert.deepEqual([keys, scan.cursor, seen.length], [[254, 255], "second", 2]);
-  assert.match(seen[1]?.url ?? "", /cursor=%fe&watch_cursor=first&limit=1&/);
+  assert.match(seen[1]?.url ?? "", /cursor=nkc1\.more&watch_cursor=first&limit=1&/);
 });
 
 test("every read sends its consistency level", async (t) => {

@@ -5,7 +5,7 @@ import { test } from "node:test";
 
 import { queryString } from "../src/wire.ts";
 
-test("a cursor that looks like a token is sent as a plain key", () => {
-  const cursor = new TextEncoder().encode("nkc1.a");
-  assert.equal(queryString({ prefix: "nkc1.", cursor }), "prefix=nkc1.&cursor=%6Ekc1.a");
+// A node reads a token with an escaped marker as a plain key.
+test("a cursor is sent unchanged", () => {
+  assert.equal(queryString({ cursor: "nkc1.a-_" }), "cursor=nkc1.a-_");
 });
