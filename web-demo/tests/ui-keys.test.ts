@@ -288,15 +288,16 @@ withNodes("the keys of a cluster", async (page, cluster, t) => {
     });
     await page.evaluate(() => (location.hash = "keys?prefix=many:"));
     const seen = [];
-    for (const range of ["1 to 100", "101 to 200", "201 to 250"]) {
-      await shows(page, "#range", `Rows ${range}`);
+    for (const range of ["Rows 1 to 100", "Page 2: 100 rows", "Page 3: 50 rows"]) {
+      await shows(page, "#range", range);
+      await shows(page, "#snapshot", "Each page is a new snapshot.");
       seen.push(await rows());
       if (seen.length < 3) await press(page, "Next page");
     }
     assert.equal(seen.join(" "), keys.map((key) => key.replace(/^many:|in$/g, "")).join(" "));
     assert.deepEqual(limits, ["101", "101", "101"]);
     await press(page, "Previous page");
-    await shows(page, "#range", "Rows 101 to 200");
+    await shows(page, "#range", "Page 2: 100 rows");
   });
 
   await t.test("a TTL follows the node's clock, and a revoked token ends the session", async () => {

@@ -1,8 +1,12 @@
-/** One level of the tree, a page at a time. Its cost does not depend on the number of keys. */
+/**
+ * One level of the tree, a page at a time. Its cost does not depend on the number of keys.
+ *
+ * Each load reads a new snapshot, so that a page shows recent writes and an open tab pins nothing.
+ */
 
 import { readErrorOf, type Bytes, type Client, type ReadError, type ScanEntry } from "./client";
 
-export const PAGE_ROWS = 100;
+const PAGE_ROWS = 100;
 
 export class Listing {
   /** `undefined` until the page has come. */

@@ -3,11 +3,11 @@
 import { html } from "lit";
 import { keyed } from "lit/directives/keyed.js";
 
-import { number } from "../../kit/format";
+import { count, number } from "../../kit/format";
 import { age } from "../words";
 import { encode, equal, toPercent } from "./bytes";
 import { concat, type Bytes, type ScanEntry } from "./client";
-import { PAGE_ROWS, type Listing } from "./listing";
+import type { Listing } from "./listing";
 import { name } from "./name";
 import { addressOf, DELIMITERS, split, type Place } from "./place";
 
@@ -79,6 +79,7 @@ export function tree(place: Place, root: Bytes, listing: Listing, view: View) {
       </ul>`,
     )}
     ${pager(listing)}
+    ${listing.starts.length > 0 || listing.next ? html`<p id="snapshot" class="small muted">Each page is a new snapshot. Keys may change between pages.</p>` : ""}
   </section>`;
 }
 
@@ -104,10 +105,15 @@ function row({ key, folder, expiresAtMs }: Row, place: Place, hidden: number, vi
 
 function pager(listing: Listing) {
   const { rows, error, starts, next } = listing;
-  const first = starts.length * PAGE_ROWS;
+  const isFirst = starts.length === 0;
+  // The rows before a later page were counted in other snapshots, so its own have no numbers.
+  const extent = (size: number) =>
+    isFirst
+      ? `Rows 1 to ${number(size)}`
+      : `Page ${number(starts.length + 1)}: ${count(size, "row")}`;
   const range = rows?.length
-    ? `Rows ${number(first + 1)} to ${number(first + rows.length)}`
-    : `No ${first ? "more " : ""}keys with this prefix.`;
+    ? extent(rows.length)
+    : `No ${isFirst ? "" : "more "}keys with this prefix.`;
   return html`<div class="split">
     ${
       error
@@ -118,7 +124,7 @@ function pager(listing: Listing) {
       <button
         class="icon"
         aria-label="Previous page"
-        ?disabled=${first === 0}
+        ?disabled=${isFirst}
         @click=${() => listing.turn(-1)}
       >
         ‹
