@@ -248,7 +248,11 @@ class Driver:
     async def scan(self, call: Any) -> object:
         paging = {"page_size": int(call["page"])} if "page" in call else {}
         scan = self.db.scan(**bounds(call), reverse=call.get("reverse", False), **paging)
-        entries = [entry async for entry in scan] if self.is_async else list(scan)
+        entries = []
+        if "writes" in call:
+            entries.append(await anext(scan) if self.is_async else next(scan))
+            await self.batch(call)
+        entries += [entry async for entry in scan] if self.is_async else list(scan)
         return [[shown(entry.key), shown(entry.value)] for entry in entries]
 
     async def count(self, call: Any) -> object:

@@ -186,7 +186,10 @@ const ops: Record<string, Op> = {
       pageSize: call.page,
       ...options,
     });
-    for await (const { key, value } of scan) pairs.push([chars(key), chars(value)]);
+    for await (const { key, value } of scan) {
+      pairs.push([chars(key), chars(value)]);
+      if (pairs.length === 1 && "writes" in call) await perform({ ...call, op: "batch" }, options);
+    }
     return pairs;
   },
   count: (call) => db.count(range(call)),
