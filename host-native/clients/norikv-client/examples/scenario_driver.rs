@@ -227,6 +227,9 @@ async fn scan(client: &Client, call: &Value) -> Result<Value, Error> {
     let page = call["page"].as_u64().and_then(|page| page.try_into().ok());
     let mut entries = Vec::new();
     while let Some(items) = scan.next(page.unwrap_or(1_000)).await? {
+        if entries.is_empty() && !call["writes"].is_null() {
+            batch(client, call).await?;
+        }
         entries.extend(items.iter().map(|it| [text(&it.key), text(&it.value)]));
     }
     Ok(json!(entries))
