@@ -422,10 +422,7 @@ impl Node {
                     self.report_blocked(id);
                 } else if let Some(group) = self.replicas.pop_dirty() {
                     self.drain_raft(group);
-                } else if !self.advance_term_round()
-                    && !self.advance_watches()
-                    && !self.in_reads(Reads::advance)
-                {
+                } else if !self.advance_rounds() && !self.advance_watches() {
                     break;
                 }
             }
@@ -439,17 +436,14 @@ impl Node {
         self.cx.metrics.calls.set(calls);
     }
 
-    fn advance_term_round(&mut self) -> bool {
+    fn advance_rounds(&mut self) -> bool {
         let (cx, replicas, requests) = (&mut self.cx, &mut self.replicas, &mut self.requests);
         (self.term_rounds).advance(cx, replicas, &self.bootstrap, &self.liveness, requests)
+            || self.in_reads(Reads::advance)
     }
 
     fn coordinate<T>(&mut self, step: impl FnOnce(&mut Coordinator, &mut Env<'_>) -> T) -> T {
-        let mut env = Env {
-            cx: &self.cx,
-            replicas: &self.replicas,
-            requests: &mut self.requests,
-        };
+        let mut env = Env::new(&self.cx, &self.replicas, &mut self.requests);
         step(&mut self.coordinator, &mut env)
     }
 
@@ -457,13 +451,8 @@ impl Node {
         &mut self,
         step: impl FnOnce(&mut Namespaces, &mut namespaces::Env<'_>) -> T,
     ) -> T {
-        let mut env = namespaces::Env {
-            cx: &mut self.cx,
-            replicas: &mut self.replicas,
-            map: &self.map,
-            requests: &mut self.requests,
-            watches: &mut self.watches,
-        };
+        let (cx, replicas, requests) = (&mut self.cx, &mut self.replicas, &mut self.requests);
+        let mut env = namespaces::Env::new(cx, &self.map, replicas, requests, &mut self.watches);
         step(&mut self.namespaces, &mut env)
     }
 

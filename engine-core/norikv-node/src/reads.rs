@@ -44,6 +44,7 @@
 //! | `norikv-sim`, invariant `serial` | checks all pages of each read against the model |
 
 mod attempt;
+mod env;
 mod leases;
 mod pauses;
 mod read;
@@ -58,6 +59,7 @@ use norikv_protocol::{Consistency, Failure, Response, SnapshotId, Source};
 use norikv_types::{GroupId, Mono};
 
 use self::attempt::{Attempt, Mode, Progress, Requester};
+pub(crate) use self::env::Env;
 use self::leases::Leases;
 use self::pauses::Pauses;
 use self::read::{Caller, Next, Read};
@@ -69,8 +71,8 @@ use crate::base::ids::{PendingId, ReadId, RoundId};
 use crate::ports::inspection::Check;
 use crate::response::{WorkResult, unexpected_response};
 use crate::serving::calls::ReadCall;
-use crate::serving::requests::{Action, Client, PendingRequest, Requests};
-use crate::serving::scans::{ReadPage, Routes, Scans};
+use crate::serving::requests::{Action, Client, PendingRequest};
+use crate::serving::scans::ReadPage;
 use crate::wire::{Seal, Step, Taken, Work};
 
 /// The consistent reads that this node runs for its clients, and the pauses that it runs for all nodes.
@@ -87,30 +89,6 @@ pub(crate) struct Reads {
     validation: Option<(RoundId, Mono)>,
     pauses: Pauses,
     leases: Leases,
-}
-
-/// What reads use of the node.
-pub(crate) struct Env<'a> {
-    pub(crate) cx: &'a mut Context,
-    pub(crate) routes: Routes<'a>,
-    pub(crate) requests: &'a mut Requests,
-    pub(crate) scans: &'a mut Scans,
-}
-
-impl<'a> Env<'a> {
-    pub(crate) const fn new(
-        cx: &'a mut Context,
-        routes: Routes<'a>,
-        requests: &'a mut Requests,
-        scans: &'a mut Scans,
-    ) -> Self {
-        Self {
-            cx,
-            routes,
-            requests,
-            scans,
-        }
-    }
 }
 
 #[derive(Debug)]

@@ -6,7 +6,6 @@ use norikv_protocol::{Call, Failure, Source};
 use norikv_types::{Applied, GroupId, Mono};
 
 use super::Node;
-use crate::base::context::Context;
 use crate::base::context::metrics::CallKind;
 use crate::base::ids::PendingId;
 use crate::control::map_tasks;
@@ -18,8 +17,8 @@ use crate::serving::admission::load;
 use crate::serving::admission::memory::WRITE_RESERVATION;
 use crate::serving::calls::{self, Route};
 use crate::serving::limits;
-use crate::serving::requests::{Action, Client, PendingRequest, Requests, read_failure};
-use crate::serving::scans::{Routes, ScanEffect, ScanOptions, Scans};
+use crate::serving::requests::{Action, Client, PendingRequest, read_failure};
+use crate::serving::scans::{Routes, ScanEffect};
 use crate::serving::watches::Watch;
 use crate::{PortError, ReadToken, RequestId};
 
@@ -53,7 +52,7 @@ impl Node {
         limits::check(&self.cx, &self.bootstrap, &self.map, &call)?;
         load::check_call(&self.cx, self.call_count(), &call)?;
         let memory = call.is_write_with_reads().then_some(WRITE_RESERVATION);
-        let cx = &self.cx;
+        let (cx, caller) = (&self.cx, (request, source, deadline));
         match calls::classify(cx, self.cluster_version(), limits::clamp(cx, call)) {
             Route::Group(group, work) => {
                 let new = PendingRequest::new(group, work, Client::Host(request, kind), deadline);
@@ -73,13 +72,8 @@ impl Node {
                 let (cx, replicas) = (&mut self.cx, &mut self.replicas);
                 (self.watches).handle_call(cx, replicas, (request, deadline), watch);
             }
-            Route::Scan(scan) => self.scatter(|scans, cx, routes, requests| {
-                let (caller, scan) = ((request, source), (scan, ScanOptions::default()));
-                ScanEffect::Start(scans.start(cx, routes, requests, caller, scan, deadline))
-            }),
-            Route::Read(call) => {
-                self.in_reads(|reads, env| reads.start(env, (request, source, deadline), call));
-            }
+            Route::Scan(scan) => self.scatter(|env| env.start_scan(caller, scan)),
+            Route::Read(call) => self.in_reads(|reads, env| reads.start(env, caller, call)),
             Route::Namespace(call) => self.in_namespaces(|namespaces, env| {
                 namespaces.handle_call(env, (request, kind, source, deadline), *call)
             })?,
@@ -145,11 +139,7 @@ impl Node {
                     let watch = Watch::of_peer(cx, replicas, id, &requests.table()[id]);
                     return self.watches.start(cx, replicas, watch);
                 }
-                Action::Scatter => {
-                    return self.scatter(|scans, cx, routes, requests| {
-                        scans.start_for_peer(cx, routes, requests, id)
-                    });
-                }
+                Action::Scatter => return self.scatter(|env| env.start_scan_for_peer(id)),
                 Action::Expire => return self.expire(id),
                 Action::Finish(result) => return self.finish(id, result),
                 Action::Wait => return,
@@ -181,11 +171,8 @@ impl Node {
     }
 
     /// Takes a `step` of a scan, and carries out its effect.
-    fn scatter(
-        &mut self,
-        step: impl FnOnce(&mut Scans, &mut Context, Routes<'_>, &mut Requests) -> ScanEffect,
-    ) {
-        match self.in_reads(|_, env| step(env.scans, env.cx, env.routes, env.requests)) {
+    fn scatter(&mut self, step: impl FnOnce(&mut Env<'_>) -> ScanEffect) {
+        match self.in_reads(|_, env| step(env)) {
             ScanEffect::Start(requests) => self.start_all(requests),
             ScanEffect::Finish(id, result) => self.finish(id, result),
             ScanEffect::Page(page) => self.in_reads(|reads, env| reads.handle_page(env, page)),
@@ -230,9 +217,7 @@ impl Node {
             return;
         };
         if let Client::Scan(scan) = finished.request.client {
-            return self.scatter(|scans, cx, routes, requests| {
-                scans.handle_response(cx, routes, requests, scan, finished)
-            });
+            return self.scatter(|env| env.continue_scan(scan, finished));
         }
         let (pending, result) = (finished.request, finished.result);
         let group = pending.group;

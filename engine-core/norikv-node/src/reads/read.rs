@@ -64,6 +64,8 @@ pub(super) struct Read {
     call: Option<Box<SnapshotScan>>,
     /// The groups of its keys, ascending.
     groups: Vec<GroupId>,
+    /// How many of its listed keys the present snapshot is known to lack.
+    absent_keys: usize,
     state: State,
     /// The number of times that it has slept.
     sleeps: u32,
@@ -138,6 +140,7 @@ impl Read {
             call: None,
             groups: cx.data_groups().collect(),
             state: State::Sleeping,
+            absent_keys: 0,
             sleeps: 0,
             single_views: 0,
             round_trip: None,
@@ -263,7 +266,7 @@ impl Read {
 
     /// `None` if it is not what this read has asked for.
     pub(super) fn handle_taken(&mut self, env: &Env<'_>, taken: Taken) -> Option<Next> {
-        self.obstacle = None;
+        (self.obstacle, self.absent_keys) = (None, 0);
         Some(match (taken, self.call.as_ref().map(|call| &call.resume)) {
             (Taken::Cut(positions), None) => Next::Respond(Ok(Response::Cut(positions))),
             (Taken::Snapshot(snapshot), Some(Some(Resume::FirstPage(first)))) => {
@@ -484,7 +487,7 @@ impl Read {
         self.scan_pin(
             call.scan.clone(),
             snapshot,
-            leading_keys(&call.keys).to_vec(),
+            leading_keys(&call.keys[self.absent_keys..]).to_vec(),
         )
     }
 
@@ -495,11 +498,11 @@ impl Read {
         (snapshot, continuity): (SnapshotId, Continuity),
         mut page: Page,
     ) -> Next {
-        let call = self.call.as_mut().expect("a cut has no pages");
-        let read_count = leading_keys(&call.keys).len();
+        let call = self.call();
+        let read_count = self.absent_keys + leading_keys(&call.keys[self.absent_keys..]).len();
         if read_count < call.keys.len() {
             if page.items.is_empty() {
-                call.keys.drain(..read_count);
+                self.absent_keys = read_count;
                 return self.read_pin(env.cx, snapshot, continuity);
             }
             page.more = true;

@@ -73,6 +73,24 @@ pub(crate) struct Env<'a> {
     pub(crate) watches: &'a mut Watches,
 }
 
+impl<'a> Env<'a> {
+    pub(crate) const fn new(
+        cx: &'a mut Context,
+        map: &'a MapCopy,
+        replicas: &'a mut LocalReplicas,
+        requests: &'a mut Requests,
+        watches: &'a mut Watches,
+    ) -> Self {
+        Self {
+            cx,
+            map,
+            replicas,
+            requests,
+            watches,
+        }
+    }
+}
+
 impl Namespaces {
     /// Starts a client's request.
     pub(crate) fn handle_call(

@@ -66,6 +66,20 @@ pub(crate) struct Env<'a> {
     pub(crate) requests: &'a mut Requests,
 }
 
+impl<'a> Env<'a> {
+    pub(crate) const fn new(
+        cx: &'a Context,
+        replicas: &'a LocalReplicas,
+        requests: &'a mut Requests,
+    ) -> Self {
+        Self {
+            cx,
+            replicas,
+            requests,
+        }
+    }
+}
+
 /// The lock that an attempt holds in one participant.
 #[derive(Debug, Clone, Copy)]
 struct HeldLock {

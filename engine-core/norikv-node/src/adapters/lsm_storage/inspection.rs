@@ -72,6 +72,9 @@ impl Inner {
 
     /// Whether an inspection needs no disk, and little time.
     pub(super) fn is_quick(&self, inspection: &Inspection) -> bool {
+        if inspection.checks.len() > QUICK_CHECKS_MAX {
+            return false;
+        }
         let mut steps = 0;
         for &group in &inspection.groups {
             let replica = self.replica(group);
@@ -202,5 +205,6 @@ fn since_of(check: &Check, group: GroupId) -> Option<LogIndex> {
     find(&check.since, group, |(group, _)| *group).map(|(_, since)| *since)
 }
 
-/// More entries would delay the node's thread.
+/// More would delay the node's thread.
+const QUICK_CHECKS_MAX: usize = 16;
 const QUICK_ENTRIES_MAX: u64 = 1_024;
