@@ -68,6 +68,8 @@ pub enum TransactionState {
     HalfFinished,
     /// A client waits for a cut, which may pause it.
     Cutting,
+    /// A client waits for a page of a snapshot, which may pause it.
+    Scanning,
 }
 
 /// Something that happens only in a cluster with a history. A mark without a count was not tested.
@@ -97,6 +99,14 @@ pub enum Mark {
     NamespaceSwept,
     /// A discard dropped a namespace.
     NamespaceDiscarded,
+    /// A page came from a pinned snapshot.
+    PinRead,
+    /// A scan continued on the state of a first page that had pinned nothing.
+    FirstPageConfirmed,
+    /// A scan continued on a new snapshot.
+    SnapshotReplaced,
+    /// A strict scan failed, since its snapshot was gone.
+    SnapshotLost,
 }
 
 impl Mark {
@@ -114,6 +124,10 @@ impl Mark {
         Self::WatcherCompacted,
         Self::NamespaceSwept,
         Self::NamespaceDiscarded,
+        Self::PinRead,
+        Self::FirstPageConfirmed,
+        Self::SnapshotReplaced,
+        Self::SnapshotLost,
     ];
 }
 
@@ -124,6 +138,7 @@ impl TransactionState {
         Self::Committed,
         Self::HalfFinished,
         Self::Cutting,
+        Self::Scanning,
     ];
 }
 

@@ -4,6 +4,7 @@
 //! other when all are enabled. The seed also selects their intensity.
 
 mod age;
+mod reads;
 
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -39,6 +40,7 @@ impl SimConfig {
         draw_verification(&mut Prng::new(seed ^ VERIFICATION), &mut config);
         draw_namespaces(&mut Prng::new(seed ^ NAMESPACES), &mut config);
         draw_slow_catch_up(&mut Prng::new(seed ^ CATCH_UP), &mut config);
+        reads::draw_busy_range(&mut Prng::new(seed ^ BUSY_RANGE), &mut config);
         config
     }
 
@@ -109,6 +111,7 @@ impl SimConfig {
         draw_incident(&mut Prng::new(seed ^ INCIDENT), &mut config, targets);
         draw_tasks(&mut Prng::new(seed ^ TASKS), &mut config, idle);
         draw_transactions(&mut Prng::new(seed ^ TRANSACTIONS), &mut config, idle);
+        reads::draw_snapshot_reads(&mut Prng::new(seed ^ READS), &mut config, idle);
         config.plan.sort_by_key(|entry| entry.at_ms);
         config
     }
@@ -740,4 +743,7 @@ const TRANSACTIONS: u64 = 0x5157_4152_4d00_0009;
 const VERIFICATION: u64 = 0x5157_4152_4d00_000b;
 const NAMESPACES: u64 = 0x5157_4152_4d00_000c;
 const CATCH_UP: u64 = 0x5157_4152_4d00_000d;
+const READS: u64 = 0x5157_4152_4d00_000e;
+const PAST_READS: u64 = 0x5157_4152_4d00_000f;
+const BUSY_RANGE: u64 = 0x5157_4152_4d00_0010;
 const AGE: u64 = 0x5157_4152_0692_960a;

@@ -5,6 +5,7 @@
 //! its links still lose messages, and its clients go on.
 
 mod commands;
+mod contention;
 mod cost;
 mod delays;
 mod disks;
@@ -66,6 +67,7 @@ impl<'a> Script<'a> {
                 Incident::LastLogSector => Self::break_last_log_sector,
                 Incident::MissingLog => Self::delete_log_files,
                 Incident::Divergence => Self::diverge_and_rebuild,
+                Incident::BusyRange => Self::scan_busy_range,
                 Incident::Recovery
                 | Incident::MixedFaults
                 | Incident::LastCopy
@@ -148,14 +150,19 @@ impl<'a> Script<'a> {
         hosts
     }
 
-    /// Runs a task until it has ended.
-    fn complete_task(&mut self, task: Task) {
+    /// Begins a task, and returns its id.
+    fn begin_task(&mut self, task: Task) -> usize {
         let seed = u32::try_from(self.below(1_000_000)).expect("it is small");
         let world = &mut *self.world;
-        let id = world
+        world
             .workload
-            .begin_unplanned_task(&mut world.cluster, task, seed);
-        while world.workload.is_task_running(id) && world.step().is_some() {}
+            .begin_unplanned_task(&mut world.cluster, task, seed)
+    }
+
+    /// Runs a task until it has ended.
+    fn complete_task(&mut self, task: Task) {
+        let id = self.begin_task(task);
+        while self.world.workload.is_task_running(id) && self.world.step().is_some() {}
     }
 
     /// A random member that is not among `hosts`.

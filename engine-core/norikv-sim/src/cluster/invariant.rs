@@ -104,6 +104,19 @@ struct GroupState {
     time: Time,
 }
 
+impl GroupState {
+    /// The step at which the entry at `index` was first applied.
+    fn step_of(&self, index: LogIndex) -> u64 {
+        self.steps[self.steps.partition_point(|(other, _)| *other < index)].1
+    }
+
+    /// The last entry that had been applied at `step`.
+    fn index_at(&self, step: u64) -> LogIndex {
+        let past = &self.steps[..self.steps.partition_point(|(_, other)| *other <= step)];
+        past.last().map_or(LogIndex(0), |(index, _)| *index)
+    }
+}
+
 impl Invariants {
     /// Creates the checks for a run with the replication factor `replication`.
     pub(crate) fn new(replication: usize, group_count: u32) -> Self {

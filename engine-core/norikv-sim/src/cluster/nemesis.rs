@@ -10,6 +10,7 @@ mod tables;
 
 pub(crate) use self::end::heal_rest;
 
+use alloc::collections::BTreeSet;
 use core::time::Duration;
 
 use nori_env::{IoErrorKind, IoOp};
@@ -83,13 +84,13 @@ impl NemesisEvent {
 }
 
 impl Nemesis {
-    /// Injects the fault of a plan entry. `awaits_cut` says whether a client is waiting for a cut.
+    /// Injects the fault of a plan entry. `pausing` names the reads in progress that may pause writes.
     pub(crate) fn inject(
         &mut self,
         cluster: &mut Cluster,
         operator: &mut Operator,
         action: &Action,
-        awaits_cut: bool,
+        pausing: BTreeSet<TransactionState>,
     ) {
         let Some(kind) = action.fault() else {
             return;
@@ -112,8 +113,7 @@ impl Nemesis {
         let phases = Phase::current(cluster, action.node().map(|_| host));
         if apply_fault(cluster, operator, host, action) {
             self.coverage.record_fault(kind, phases);
-            let cutting = awaits_cut.then_some(TransactionState::Cutting);
-            for state in cluster.invariants().serial.states().chain(cutting) {
+            for state in cluster.invariants().serial.states().chain(pausing) {
                 self.in_transactions.count(state);
             }
             cluster.push_event(|| Happened::Fault { kind });

@@ -266,6 +266,15 @@ pub enum Task {
     HotKeys,
     /// Loads a data set, and deletes ranges of the previous one.
     BulkLoad,
+    /// Writes a few keys of one prefix without a break: puts, deletes and transactions across groups.
+    Churn,
+    /// Reads pages of a snapshot of a prefix that others write. It may wait between two pages, renew
+    /// the snapshot, release it too early, or abandon it.
+    SnapshotScan,
+    /// Likewise reads a snapshot of a set of keys.
+    SnapshotGet,
+    /// Reads all that `Churn` writes from one snapshot, in small pages.
+    Export,
 }
 
 /// An accident or a procedure that takes an operator several steps. The seed decides the details.
@@ -324,6 +333,8 @@ pub enum Incident {
     /// Some replicas of a group get a record that no entry wrote. A comparison must name exactly those, and
     /// a rebuild among crashes must make all equal again.
     Divergence,
+    /// Clients scan a prefix that others write all the time. Both must finish. The node has no meaning.
+    BusyRange,
 }
 
 /// Which disk of a node.
@@ -652,6 +663,10 @@ impl Task {
         Self::Sessions,
         Self::HotKeys,
         Self::BulkLoad,
+        Self::Churn,
+        Self::SnapshotScan,
+        Self::SnapshotGet,
+        Self::Export,
     ];
 
     /// The tasks that run many rounds, and leave data behind.

@@ -287,9 +287,9 @@ impl Simulation {
         } else if let Some(client) = action.client() {
             self.workload.enqueue_action(cluster, client, action);
         } else {
-            let awaits_cut = self.workload.awaits_cut();
+            let pausing = self.workload.pausing_reads();
             self.nemesis
-                .inject(cluster, &mut self.operator, &action, awaits_cut);
+                .inject(cluster, &mut self.operator, &action, pausing);
         }
     }
 

@@ -70,6 +70,11 @@ fn deleted_log_files_lose_no_write() {
 }
 
 #[test]
+fn scans_of_a_busy_range_finish_and_so_do_its_writers() {
+    passes(Incident::BusyRange, 20);
+}
+
+#[test]
 fn a_delayed_write_is_applied_once() {
     passes(Incident::DelayedWrite, 16);
 }

@@ -10,6 +10,7 @@ mod playback;
 mod read_steps;
 mod regressions;
 mod scenarios;
+mod snapshots;
 mod storage;
 mod swarm;
 mod trace;

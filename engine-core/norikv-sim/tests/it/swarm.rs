@@ -50,6 +50,10 @@ fn cluster_invariants_hold_for_a_few_seeds() {
         Mark::RangePaged,
         Mark::WatcherCompacted,
         Mark::NamespaceSwept,
+        Mark::PinRead,
+        Mark::FirstPageConfirmed,
+        Mark::SnapshotReplaced,
+        Mark::SnapshotLost,
     ] {
         assert!(totals.marks.of(mark) > 0, "{mark:?} never happened");
     }

@@ -13,7 +13,7 @@ use alloc::vec::Vec;
 
 use norikv_types::Prng;
 
-use super::draw;
+use super::{PAST_READS, draw, reads};
 use crate::cluster::{Action, Entry, Incident, SimConfig, Task, Tuning};
 
 /// The run of an old cluster that began with `nodes` nodes.
@@ -31,6 +31,12 @@ pub(super) fn draw_old_cluster(prng: &mut Prng, seed: u64, nodes: u32) -> SimCon
     shrink_storage(prng, &mut config);
     draw_past(prng, &mut config, joins);
     draw_workloads(prng, &mut config);
+    // These meet the rolling upgrade, and the first moves.
+    let past_reads = &mut Prng::new(seed ^ PAST_READS);
+    for _ in 0..4 {
+        let at_ms = 1_000 + past_reads.below(4_000);
+        reads::draw_burst(past_reads, &mut config, at_ms);
+    }
     let incident = match draw(prng, 8) {
         0..=3 => Some(Incident::Outages),
         4 => Some(Incident::SteadyState),

@@ -74,6 +74,7 @@ impl Invariants {
             }
             // The queue is advisory, so only a waiter that leaves has a certain response.
             (Call::Turn(turn), Response::Turn { granted }) => !(turn.is_leaving() && *granted),
+            (Call::SnapshotLease(_), Response::Absent) => true,
             // The model takes these from the log.
             (Call::Put(_) | Call::Delete(_), Response::Written { .. }) => true,
             _ => self
@@ -95,7 +96,7 @@ impl Invariants {
                 let is_stale = |(group, read): &&(GroupId, LogIndex)| floor.get(group) > Some(read);
                 page.cursor.iter().find(is_stale).map(|(group, _)| *group)
             }
-            (Call::Scan(_) | Call::Watch(_) | Call::Cut(_), _) => None,
+            (Call::Scan(_) | Call::SnapshotScan(_) | Call::Watch(_) | Call::Cut(_), _) => None,
             _ => self.group_of(call),
         }
     }

@@ -34,7 +34,9 @@ impl Invariants {
         let mut expected = listed.chunk_by(|one, other| one.name == other.name);
         for (nth, item) in (0..).zip(&page.items) {
             let keys = expected.next().unwrap_or_default();
-            if nth >= scan.limit || !keys.iter().any(|key| key.matches(scan, item)) {
+            let is_shown =
+                |key: &Listed<'_>| item.key == key.name && is_item(scan, &key.stored, item);
+            if nth >= scan.limit || !keys.iter().any(is_shown) {
                 return wrong(&item.key, item.version.index);
             }
         }
@@ -81,20 +83,19 @@ impl Invariants {
     }
 }
 
-impl Listed<'_> {
-    fn matches(&self, scan: &Scan, item: &Item) -> bool {
-        let has_value = !scan.listing.keys_only && scan.listing.delimiter.is_none();
-        item.key == self.name
-            && (has_value || item.value.is_empty())
-            && self.stored.matches(
-                item.version,
-                has_value.then_some(&item.value),
-                item.expires_at,
-            )
-    }
+/// Whether `item` shows `stored` in the form that `scan` asks for.
+pub(super) fn is_item(scan: &Scan, stored: &Stored, item: &Item) -> bool {
+    let has_value = !scan.listing.keys_only && scan.listing.delimiter.is_none();
+    (has_value || item.value.is_empty())
+        && stored.matches(
+            item.version,
+            has_value.then_some(&item.value),
+            item.expires_at,
+        )
 }
 
-fn name_of<'a>(scan: &Scan, key: &'a [u8]) -> &'a [u8] {
+/// The name under which `scan` lists `key`: the key, or its directory.
+pub(super) fn name_of<'a>(scan: &Scan, key: &'a [u8]) -> &'a [u8] {
     let Some(delimiter) = &scan.listing.delimiter else {
         return key;
     };

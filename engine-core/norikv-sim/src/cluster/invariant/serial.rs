@@ -6,10 +6,12 @@
 //! - Each group stores exactly its part, once, and the home keeps the decision until then.
 //! - An `Abort` returns the commit record if there is one. Otherwise the attempt can never commit.
 //! - A read that begins later shows the parts that it covers, and a cut has all of them or none.
+//! - All pages of a snapshot show the state at one such point.
 //!
 //! This needs no search, so it covers runs of any length.
 
 mod reads;
+mod snapshots;
 
 use alloc::collections::BTreeSet;
 use alloc::format;
@@ -21,6 +23,7 @@ use norikv_node::command::{self, AttemptId, Command, Commit, Operation, Outcome}
 use norikv_protocol::{Call, Change, Txn};
 use norikv_types::{GroupId, LogIndex, Version, WallMs};
 
+pub(crate) use self::snapshots::Snapshot;
 use super::model::{Event, Model, Scene, Site, check_txn};
 use super::once;
 use crate::cluster::TransactionState;

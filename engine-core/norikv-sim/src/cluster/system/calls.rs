@@ -274,14 +274,18 @@ impl Cluster {
     /// Whether a retry is safe without the age of its idempotency key: every node that runs has learned of the
     /// cluster version that retains such keys.
     pub(crate) fn retains_idempotency_keys(&self) -> bool {
+        self.serves_version(cluster_version::RETAINED_KEYS)
+    }
+
+    /// Whether some node runs, and every node that does has learned of this cluster version.
+    pub(crate) fn serves_version(&self, version: u16) -> bool {
         let mut processes = self
             .hosts
             .iter()
             .filter_map(|host| host.process.as_ref())
             .peekable();
         processes.peek().is_some()
-            && processes
-                .all(|process| process.node.cluster_version() >= cluster_version::RETAINED_KEYS)
+            && processes.all(|process| process.node.cluster_version() >= version)
     }
 
     /// Fails the calls that were waiting for a process when it stopped.

@@ -1,15 +1,17 @@
-//! Tasks: short-lived clients that edit keys, walk ranges, list them, watch for expiries, and run
-//! transactions across groups.
+//! Tasks: short-lived clients that edit keys, walk ranges, list them, watch for expiries, read
+//! snapshots, and run transactions across groups.
 //!
 //! **Invariant: each task draws from its own seed, and writes only keys that no other kind of client
 //! writes.** Tasks overlap in time and share their keys. The model of the log judges their responses.
 
 mod across;
 mod draw;
+mod pages;
+mod reader;
 mod rounds;
 mod script;
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::vec::Vec;
 use core::time::Duration;
@@ -18,6 +20,7 @@ use norikv_protocol::{Call, Failure, Response, Test};
 use norikv_types::{Applied, ErrorKind, GroupId, LogIndex, Mono, Prng, Remedy, WallMs};
 
 use self::draw::Draw;
+use self::pages::Pages;
 use self::script::Script;
 use super::{ClientEvent, Workload};
 use crate::Tally;
@@ -25,7 +28,7 @@ use crate::cluster::host::WALL_AT_START;
 use crate::cluster::invariant::Floor;
 use crate::cluster::invariant::serial::MARKER;
 use crate::cluster::system::{CallResult, Caller, Cluster, Upcall};
-use crate::cluster::{Mark, Task, Violation};
+use crate::cluster::{Mark, Task, TransactionState, Violation};
 
 /// The tasks of a run.
 #[derive(Debug, Default)]
@@ -55,8 +58,9 @@ struct Running {
     floor: Floor,
     /// The step of the check `serial` before the current attempt.
     step: u64,
-    /// The retries of all its calls so far, or only of the current one if the task has rounds.
+    /// The retries of all its calls so far, or only of the current one if the task is long.
     retries: u32,
+    pages: Pages,
 }
 
 impl Tasks {
@@ -94,6 +98,7 @@ impl Workload {
             floor: Floor::new(),
             step: 0,
             retries: 0,
+            pages: Pages::default(),
         };
         tasks.running.insert(id, running);
         tasks.have_begun = true;
@@ -149,6 +154,7 @@ impl Workload {
             .serial
             .note_request(&running.call, false);
         let host = usize::try_from(running.prng.below(cluster.hosts().len() as u64)).unwrap_or(0);
+        running.pages.note_attempt(cluster, host);
         let call = running.call.clone();
         let writes = cluster
             .invariants()
@@ -174,13 +180,14 @@ impl Workload {
         if goes_on {
             // A long pause lets a short TTL end, and its expiry be decided.
             let pause_ms_max = match running.prng.below(4) {
-                _ if running.script.has_rounds() && running.retries == 0 => 2,
+                _ if running.script.is_long() && running.retries == 0 => 2,
                 // Its retry may follow the upgrade, and so have another format.
                 _ if was_in_subset && running.maybe_applied => UPGRADE_MS,
                 0 => 500,
                 _ => 30,
             };
-            let at = cluster.now() + Duration::from_millis(1 + running.prng.below(pause_ms_max));
+            let pause = Duration::from_millis(1 + running.prng.below(pause_ms_max));
+            let at = cluster.now() + pause + running.script.take_delay();
             self.tasks.running.insert(id, running);
             cluster.set_timer(at, Upcall::Client(ClientEvent::Task { id }));
         }
@@ -196,9 +203,14 @@ impl Workload {
         cluster
             .invariants()
             .raise_floor(&mut running.floor, running.step, &running.call);
-        let checked = cluster
-            .invariants()
-            .answered(&running.call, &running.floor, response);
+        let checked = match (&running.call, response) {
+            (Call::SnapshotScan(request), Response::SnapshotPage(page)) => {
+                (running.pages).check(cluster, (request, running.step), &running.floor, page)
+            }
+            (call, _) => cluster
+                .invariants()
+                .answered(call, &running.floor, response),
+        };
         let group = cluster
             .invariants()
             .group_of_response(&running.call, &running.floor, response);
@@ -218,7 +230,7 @@ impl Workload {
         // Some clients act as if the response was lost.
         let one_in = if is_subset_response(response) { 2 } else { 10 };
         if running.call.is_write()
-            && !running.script.has_rounds()
+            && !running.script.is_long()
             && !running.is_once()
             && running.prng.below(one_in) == 0
         {
@@ -274,6 +286,9 @@ impl Workload {
                 return running.advance(next, cluster.now());
             }
             ErrorKind::Compacted => self.tasks.cursor.clear(),
+            ErrorKind::SnapshotLost if pages::may_lose_snapshot(&running.call) => {
+                cluster.mark(Mark::SnapshotLost);
+            }
             ErrorKind::Corrupt if cluster.any_damage() => {}
             kind if kind.remedy() == Remedy::Fix || kind == ErrorKind::Corrupt => {
                 let message = failure.message.clone();
@@ -288,9 +303,14 @@ impl Workload {
         &self.tasks.successes
     }
 
-    /// Whether a task waits for a cut, which may pause the groups.
-    pub(crate) fn awaits_cut(&self) -> bool {
-        (self.tasks.running.values()).any(|running| matches!(running.call, Call::Cut(_)))
+    /// The kinds of reads for which tasks wait, and which may pause writes.
+    pub(crate) fn pausing_reads(&self) -> BTreeSet<TransactionState> {
+        let state_of = |running: &Running| match running.call {
+            Call::Cut(_) => Some(TransactionState::Cutting),
+            Call::SnapshotScan(_) => Some(TransactionState::Scanning),
+            _ => None,
+        };
+        self.tasks.running.values().filter_map(state_of).collect()
     }
 }
 
@@ -301,11 +321,11 @@ impl Running {
             return false;
         };
         (self.call, self.made_at, self.maybe_applied) = (call, now, false);
-        if !self.script.has_rounds() {
+        if !self.script.is_long() {
             return true;
         }
         self.retries = 0;
-        now.since(self.began_at) < ROUNDS_TIME_MAX
+        now.since(self.began_at) < LONG_TASK_TIME_MAX
     }
 
     /// Returns whether the call is sent again.
@@ -333,4 +353,4 @@ const fn is_subset_response(response: &Response) -> bool {
 const UPGRADE_MS: u64 = 10_000;
 const RETRIES_MAX: u32 = 4;
 /// Each request to an unreachable node costs a timeout. A task with many would keep the run from settling.
-const ROUNDS_TIME_MAX: Duration = Duration::from_secs(15);
+const LONG_TASK_TIME_MAX: Duration = Duration::from_secs(15);

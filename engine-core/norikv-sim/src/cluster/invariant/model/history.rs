@@ -2,7 +2,7 @@
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
-use core::ops::Bound;
+use core::ops::{Bound, RangeInclusive};
 
 use bytes::Bytes;
 use norikv_protocol::Bounds;
@@ -78,9 +78,62 @@ impl History {
         self.live_value(at, self.by_key.get(key)?)
     }
 
-    fn live_value(&self, at: LogIndex, places: &[usize]) -> Option<Stored> {
+    /// The keys with this prefix that were ever written.
+    pub(crate) fn keys(&self, prefix: &[u8]) -> impl Iterator<Item = &Bytes> {
+        self.by_key
+            .range::<[u8], _>((Bound::Included(prefix), Bound::Unbounded))
+            .map(|(key, _)| key)
+            .take_while(move |key| key.starts_with(prefix))
+    }
+
+    /// The puts and deletes of one key.
+    pub(crate) fn writes_of(
+        &self,
+        key: &Bytes,
+    ) -> impl Iterator<Item = (LogIndex, Option<Stored>)> {
+        let places = self.by_key.get(key).into_iter().flatten();
+        places.filter_map(|place| match self.events[*place] {
+            (index, _, Event::Put(stored)) => Some((index, Some(stored))),
+            (index, _, Event::Delete) => Some((index, None)),
+            (_, _, Event::Expiry) => None,
+        })
+    }
+
+    /// The last entry up to `at` that puts or deletes a key, and the first one after it.
+    pub(crate) fn writes_around(&self, at: LogIndex) -> (Option<LogIndex>, Option<LogIndex>) {
+        let (before, after) =
+            (self.events).split_at(self.events.partition_point(|(index, ..)| *index <= at));
+        let index_of_write = |(index, _, event): &(LogIndex, Bytes, Event)| {
+            (*event != Event::Expiry).then_some(*index)
+        };
+        (
+            before.iter().rev().find_map(index_of_write),
+            after.iter().find_map(index_of_write),
+        )
+    }
+
+    /// The earliest time from `time_min` on that the group had at one of `indexes`.
+    pub(crate) fn first_time_from(
+        &self,
+        time_min: WallMs,
+        indexes: RangeInclusive<LogIndex>,
+    ) -> Option<WallMs> {
+        let first = self.time_at(*indexes.start());
+        if first >= time_min {
+            return Some(first);
+        }
+        let (index, time) =
+            (self.times).get(self.times.partition_point(|(_, time)| *time < time_min))?;
+        indexes.contains(index).then_some(*time)
+    }
+
+    fn time_at(&self, at: LogIndex) -> WallMs {
         let times = &self.times[..self.times.partition_point(|(index, _)| *index <= at)];
-        let now = times.last().map_or(WallMs(0), |(_, now)| *now);
+        times.last().map_or(WallMs(0), |(_, now)| *now)
+    }
+
+    fn live_value(&self, at: LogIndex, places: &[usize]) -> Option<Stored> {
+        let now = self.time_at(at);
         let past = &places[..places.partition_point(|place| self.events[*place].0 <= at)];
         match self.events[*past.last()?].2 {
             Event::Put(stored) if stored.expires_at.is_none_or(|end| end > now) => Some(stored),
@@ -90,7 +143,7 @@ impl History {
 }
 
 impl Stored {
-    pub(super) fn new(version: Version, value: &[u8], expires_at: Option<WallMs>) -> Self {
+    pub(crate) fn new(version: Version, value: &[u8], expires_at: Option<WallMs>) -> Self {
         Self {
             version,
             fingerprint: xxh3_64(value),

@@ -21,9 +21,9 @@ impl Invariants {
             | Call::Increment(_)
             | Call::DeleteRange(_)
             | Call::Execute(_)
-            | Call::GetGroup(_)
             | Call::SnapshotScan(_)
             | Call::SnapshotLease(_)
+            | Call::GetGroup(_)
             | Call::ScanShards(_)
             | Call::Watch(_)
             | Call::Turn(_)
@@ -90,22 +90,21 @@ impl Invariants {
             part.stored_at
                 .is_some_and(|at| Some(at) <= index_of(part.group))
         };
-        let is_whole = (self.serial.committed.iter())
-            .all(|own| own.parts.iter().all(has) || !own.parts.iter().any(has));
-        // The last entry inside the cut must have been applied before the first one outside it.
+        // Entries that change no key may be on either side: ticks, expiries, namespaces and locks.
+        let is_whole = self.serial.committed.iter().all(|committed| {
+            let mut parts = (committed.parts.iter()).filter(|part| !part.writes.is_empty());
+            parts.clone().all(has) || !parts.any(has)
+        });
+        // The last write inside the cut must have been applied before the first one outside it.
         let (mut last_inside, mut first_outside) = (0, u64::MAX);
-        for own in positions {
-            let steps = self
-                .groups
-                .get(&own.group)
-                .map_or(&[][..], |state| &state.steps);
-            let (inside, outside) =
-                steps.split_at(steps.partition_point(|(at, _)| *at <= own.index));
-            last_inside = inside.last().map_or(0, |(_, step)| *step).max(last_inside);
-            first_outside = outside
-                .first()
-                .map_or(u64::MAX, |(_, step)| *step)
-                .min(first_outside);
+        for position in positions {
+            let Some(state) = self.groups.get(&position.group) else {
+                continue;
+            };
+            let (inside, outside) = state.model.history.writes_around(position.index);
+            last_inside = last_inside.max(inside.map_or(0, |index| state.step_of(index)));
+            first_outside =
+                first_outside.min(outside.map_or(u64::MAX, |index| state.step_of(index)));
         }
         positions.len() == self.group_count as usize
             && floor

@@ -121,9 +121,9 @@ fn execute(txn: Txn) -> Call {
     Call::Execute(Execute::new(txn))
 }
 
-fn account(nth: u32) -> Bytes {
+pub(super) fn account(nth: u32) -> Bytes {
     format!("b/{nth}").into()
 }
 
-const ACCOUNTS: u32 = 20;
+pub(super) const ACCOUNTS: u32 = 20;
 const OVERDRAFT_MAX: i64 = 150;

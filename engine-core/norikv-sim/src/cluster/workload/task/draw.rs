@@ -42,6 +42,10 @@ impl Draw {
         u32::try_from(self.prng.below(bound.into())).unwrap_or(0)
     }
 
+    pub(super) fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
+        pick(&mut self.prng, choices)
+    }
+
     pub(super) fn key(&mut self) -> Bytes {
         key(&mut self.prng, self.tag)
     }
@@ -241,6 +245,6 @@ fn pick<T: Copy>(prng: &mut Prng, choices: &[T]) -> T {
 
 /// Their shards are 510, 511, 512 and 1,023. So a short walk crosses the end of a shard, of a group,
 /// or of all shards.
-const TAGS: [&str; 4] = ["hot", "rek", "top", "tur"];
+pub(super) const TAGS: [&str; 4] = ["hot", "rek", "top", "tur"];
 /// The tag follows the path, so each directory has keys in several groups.
 const PATHS: [&str; 5] = ["", "a", "a/", "a/b/", "c/"];

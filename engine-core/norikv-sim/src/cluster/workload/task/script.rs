@@ -3,6 +3,7 @@
 use alloc::collections::VecDeque;
 use alloc::vec;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use norikv_protocol::{
     Action, Call, Condition, Count, DeleteRange, EditPlan, EditStatus, EditStep, Executed, Expiry,
@@ -11,6 +12,7 @@ use norikv_protocol::{
 use norikv_types::{GroupId, LogIndex, Version};
 
 use super::draw::{Draw, edit_call};
+use super::reader::Reader;
 use super::rounds::Rounds;
 use crate::cluster::Task;
 
@@ -22,6 +24,7 @@ pub(super) struct Script {
     answers: u32,
     queued: VecDeque<Call>,
     rounds: Option<Rounds>,
+    reader: Option<Reader>,
 }
 
 impl Script {
@@ -34,7 +37,7 @@ impl Script {
     ) -> (Self, Call) {
         let key = draw.own_key.clone();
         let edit = |action| edit_call(EditPlan::new(vec![EditStep::new(key, action)]));
-        let (mut queued, mut rounds) = (VecDeque::new(), None);
+        let (mut queued, mut rounds, mut reader) = (VecDeque::new(), None, None);
         let call = match task {
             Task::Fill | Task::Conditional | Task::DeleteRange | Task::RepeatDeleteRange => {
                 draw.fill()
@@ -56,6 +59,15 @@ impl Script {
                 rounds = Some(begun);
                 call
             }
+            Task::SnapshotScan | Task::SnapshotGet | Task::Export => {
+                let (begun, call) = Reader::begin(task, &mut draw);
+                reader = Some(begun);
+                call
+            }
+            Task::Churn => {
+                queued.extend(draw.churn());
+                queued.pop_front().expect("it has writes")
+            }
             Task::Transact | Task::Lease | Task::Transfer | Task::Audit | Task::Cut => {
                 let mut calls = draw.across(task);
                 queued.extend(calls.split_off(1));
@@ -68,6 +80,7 @@ impl Script {
             answers: 0,
             queued,
             rounds,
+            reader,
         };
         (script, call)
     }
@@ -77,6 +90,9 @@ impl Script {
         self.answers += 1;
         if let Some(rounds) = &mut self.rounds {
             return rounds.next(response, &mut self.draw);
+        }
+        if let Some(reader) = &mut self.reader {
+            return reader.next(response, &mut self.draw);
         }
         if let (Call::Turn(turn), Response::Turn { granted }) = (call, response)
             && !turn.is_leaving()
@@ -103,7 +119,9 @@ impl Script {
     /// The task, if `response` shows its effect. Only the last edit counts: the others prepare it.
     pub(super) fn success(&self, response: &Response, is_last: bool) -> Option<Task> {
         let has_effect = match response {
-            _ if self.has_rounds() => is_last,
+            Response::SnapshotPage(response) => !response.page.more,
+            _ if self.reader.is_some() => false,
+            _ if self.is_long() => is_last,
             Response::Turn { granted } => *granted,
             Response::Executed(_) | Response::Edited { .. } | Response::Transacted { .. } => {
                 let executed = Executed::from_answer(response.clone())?;
@@ -129,10 +147,20 @@ impl Script {
         self.rounds.is_some()
     }
 
+    /// Whether it sends many requests in quick succession.
+    pub(super) const fn is_long(&self) -> bool {
+        self.has_rounds() || self.reader.is_some() || matches!(self.task, Task::Churn)
+    }
+
+    /// How long it waits before its next request, on top of the usual pause.
+    pub(super) fn take_delay(&mut self) -> Duration {
+        (self.reader.as_mut()).map_or_default(|reader| core::mem::take(&mut reader.delay))
+    }
+
     const fn is_across_groups(&self) -> bool {
         matches!(
             self.task,
-            Task::Transact | Task::Lease | Task::Transfer | Task::Audit | Task::Cut
+            Task::Transact | Task::Lease | Task::Transfer | Task::Audit | Task::Cut | Task::Churn
         )
     }
 
