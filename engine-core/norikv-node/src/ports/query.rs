@@ -204,10 +204,20 @@ impl QueryResult {
         matches!(self.response, WorkResult::Unfinished(_))
     }
 
+    /// What an [`Inspection`] has found, for traces. No peer receives it in this form.
+    #[must_use]
+    pub fn inspected(&self) -> Option<impl serde::Serialize> {
+        let WorkResult::Inspected(found) = &self.response else {
+            return None;
+        };
+        let is_pinned = found.pinned.is_some();
+        Some((&found.views, &found.conflicts, &found.overdue, is_pinned))
+    }
+
     /// The result as a peer would receive it, whether or not its keys are locked.
     ///
     /// # Panics
-    /// If it [is unfinished](Self::is_unfinished).
+    /// If it [is unfinished](Self::is_unfinished), or is that of an [inspection](Self::inspected).
     #[must_use]
     pub fn into_response(self) -> Response {
         let response = self.response.into_result();

@@ -308,6 +308,9 @@ impl Encode for QueryResult {
         }
         if self.is_unfinished() {
             put!(out; u8::MAX, self.step_records);
+        } else if let Some(found) = self.inspected() {
+            put!(out; u8::MAX - 1);
+            postcard::to_extend(&found, out).expect("a vector takes every value");
         } else {
             put!(out; self.clone().into_response());
         }
