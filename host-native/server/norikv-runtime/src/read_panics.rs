@@ -66,13 +66,17 @@ impl ReadPanic {
 const fn isolated_kind(query: &Query) -> Option<&'static str> {
     match query {
         Query::Get { .. } | Query::GetGroup { .. } => Some("get"),
-        Query::ScanShards { .. } | Query::ScanGroups { .. } | Query::List { .. } => Some("scan"),
+        Query::ScanShards { .. }
+        | Query::ScanGroups { .. }
+        | Query::List { .. }
+        | Query::Pinned(_) => Some("scan"),
         Query::Count { .. } => Some("count"),
         // Each new leader would repeat it.
         Query::Timers { .. } => Some("scan for expired keys"),
         Query::Growth { .. }
         | Query::DryRun { .. }
         | Query::Position { .. }
+        | Query::Inspect(_)
         | Query::Branches { .. }
         | Query::Namespace { .. } => None,
     }
