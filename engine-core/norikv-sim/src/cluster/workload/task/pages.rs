@@ -45,7 +45,7 @@ impl Pages {
             }
             (Continuity::Same, Some(Resume::Pinned(_))) => cluster.mark(Mark::PinRead),
             (Continuity::Same, Some(Resume::FirstPage(_))) => {
-                cluster.mark(Mark::FirstPageConfirmed)
+                cluster.mark(Mark::FirstPageConfirmed);
             }
             (Continuity::New, Some(_)) => cluster.mark(Mark::SnapshotReplaced),
             (Continuity::New | Continuity::Same, None) => {}
