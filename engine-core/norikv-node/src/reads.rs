@@ -87,6 +87,8 @@ pub(crate) struct Reads {
     unvalidated: Vec<(ReadId, Check)>,
     /// The latest validation, while it runs, and the time until which the next one waits for it.
     validation: Option<(RoundId, Mono)>,
+    /// The duration of the latest round that has succeeded.
+    round_time: Option<Duration>,
     pauses: Pauses,
     leases: Leases,
 }
@@ -200,7 +202,7 @@ impl Reads {
             };
             let groups = env.cx.data_groups().collect();
             let id = RoundId(self.next_id());
-            let round = Round::begin(env, id, groups, round::TIMEOUT, step);
+            let round = Round::begin(env, id, groups, round::timeout(self.round_time, 0), step);
             self.rounds.insert(id, (round, Owner::Validation(reads)));
             self.validation = Some((id, env.cx.now + VALIDATION_DELAY_MAX));
         }
@@ -341,7 +343,11 @@ impl Reads {
 
     fn begin_round(&mut self, env: &mut Env<'_>, attempt: Attempt) {
         let id = RoundId(self.next_id());
-        let round = attempt.begin_round(env, id);
+        let sleeps = match &attempt.requester {
+            Requester::Read(read) => self.by_id.get(read).map_or(0, |read| read.sleeps),
+            Requester::Pauses(_) => 0,
+        };
+        let round = attempt.begin_round(env, id, round::timeout(self.round_time, sleeps));
         self.rounds
             .insert(id, (round, Owner::Attempt(Box::new(attempt))));
     }
@@ -353,6 +359,9 @@ impl Reads {
         owner: Owner,
         result: Result<Findings, Obstacle>,
     ) {
+        if let Ok(findings) = &result {
+            self.round_time = Some(env.cx.now.since(findings.began));
+        }
         let mut attempt = match owner {
             Owner::Attempt(attempt) => *attempt,
             Owner::Validation(reads) => {

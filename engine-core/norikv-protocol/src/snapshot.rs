@@ -94,7 +94,7 @@ impl SnapshotScan {
     }
 
     /// The first page of those of `keys` that exist. It is strict, always pins, and needs cluster version 7.
-    /// A later page names the keys above the last item.
+    /// A later page names the keys above the last item. Its pages have no watch cursor.
     #[must_use]
     pub fn of_keys(mut keys: Vec<Bytes>, keys_only: bool) -> Self {
         keys.sort_unstable();

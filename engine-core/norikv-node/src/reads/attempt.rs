@@ -94,11 +94,12 @@ impl Attempt {
         }
     }
 
-    pub(super) fn begin_round(&self, env: &mut Env<'_>, id: RoundId) -> Round {
-        let timeout = match (self.mode, &self.phase) {
-            // Other ranges wait for their pause, and this one has none left.
-            (Mode::Paused(limit), Phase::Settling) => limit,
-            _ => round::TIMEOUT,
+    pub(super) fn begin_round(&self, env: &mut Env<'_>, id: RoundId, timeout: Duration) -> Round {
+        // Other ranges wait for their pause, and after its limit this one has none left.
+        let timeout = if let Mode::Paused(limit) = self.mode {
+            limit
+        } else {
+            timeout
         };
         Round::begin(env, id, self.target.groups.clone(), timeout, |node| {
             self.step(node)
@@ -121,7 +122,7 @@ impl Attempt {
                         seal: None,
                     }),
                 };
-                round::visit_all(env, Client::Internal, &[], round::TIMEOUT, step);
+                round::visit_all(env, Client::Internal, &[], round::TIMEOUT_MAX, step);
                 Progress::Done(Err(obstacle))
             }
         }

@@ -58,7 +58,7 @@ pub(super) fn release(env: &mut Env<'_>, id: SnapshotId, tenant: [u8; 8]) {
 
 fn broadcast(env: &mut Env<'_>, id: SnapshotId, tenant: [u8; 8], change: LeaseChange) {
     let step = |_| Step::Lease { id, tenant, change };
-    round::visit_all(env, Client::Internal, &[], round::TIMEOUT, step);
+    round::visit_all(env, Client::Internal, &[], round::TIMEOUT_MAX, step);
 }
 
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(5);

@@ -68,7 +68,7 @@ pub(super) struct Read {
     absent_keys: usize,
     state: State,
     /// The number of times that it has slept.
-    sleeps: u32,
+    pub(super) sleeps: u32,
     /// The number of its attempts with [`Mode::OneView`] since then.
     single_views: u32,
     /// Its shortest round.
@@ -390,7 +390,7 @@ impl Read {
             // This read can do without group 0, and must not wait for an election there.
             self.caller
                 .deadline
-                .min(cx.now + round::TIMEOUT / 2 + limit * 2)
+                .min(cx.now + round::TIMEOUT_MAX / 2 + limit * 2)
         };
         Next::Pause(pause, deadline)
     }
@@ -557,6 +557,10 @@ impl Read {
 
     fn respond(&self, mut page: Page, resume: Option<Resume>, continuity: Continuity) -> Next {
         lower(&mut page.cursor, &self.call().scan.cursor);
+        if !self.call().keys.is_empty() {
+            // It would cover only the groups that this page has read.
+            page.cursor.clear();
+        }
         let page = SnapshotPage {
             page,
             resume,

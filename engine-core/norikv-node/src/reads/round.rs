@@ -147,5 +147,13 @@ pub(super) fn visit_all(
     count
 }
 
-/// A round waits this long for a leader that has died unnoticed. It covers a relay over the slowest links.
-pub(super) const TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a round waits for a lost message, a lock, or a leader that has died unnoticed. It is a multiple of the
+/// `usual` time, and doubles with each of its read's `retries`.
+pub(super) fn timeout(usual: Option<Duration>, retries: u32) -> Duration {
+    let first = usual.map_or(TIMEOUT_MAX, |usual| (usual * 10).max(TIMEOUT_MIN));
+    (first * (1 << retries.min(3))).min(TIMEOUT_MAX)
+}
+
+const TIMEOUT_MIN: Duration = Duration::from_millis(250);
+/// It covers a relay over the slowest links.
+pub(super) const TIMEOUT_MAX: Duration = Duration::from_secs(2);

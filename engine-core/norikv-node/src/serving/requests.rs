@@ -494,7 +494,7 @@ impl Requests {
         if let (Work::Visit(visit), Stage::Forwarded { to, .. }) = (&pending.work, stage)
             && pending.deadline <= cx.now
         {
-            self.note_unanswered(cx.now, visit.node, to);
+            self.note_unanswered(cx.now, &pending, (visit.node, to));
         }
         let result = result.map_err(|mut failure| {
             if pending.is_age_estimated && failure.kind == ErrorKind::IdempotencyExpired {

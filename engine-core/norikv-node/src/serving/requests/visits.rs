@@ -91,7 +91,15 @@ impl Requests {
 
     /// Notes that a visit has timed out on its way through `via`. A link may lose frames without any sign, so the
     /// next visits to its node take the other way.
-    pub(super) fn note_unanswered(&mut self, now: Mono, node: NodeId, via: NodeId) {
+    pub(super) fn note_unanswered(
+        &mut self,
+        now: Mono,
+        pending: &PendingRequest,
+        (node, via): (NodeId, NodeId),
+    ) {
+        if now.since(pending.started) < SUSPECT_AFTER {
+            return;
+        }
         if via == node {
             self.unresponsive.insert(node, now + RELAY_TIME);
         } else {
@@ -423,6 +431,8 @@ fn visit_of(pending: &PendingRequest) -> &Visit {
     visit
 }
 
+/// A busy node may miss a shorter deadline, and a relay would only add to its load.
+const SUSPECT_AFTER: Duration = Duration::from_secs(1);
 const RELAY_TIME: Duration = Duration::from_secs(30);
 /// A follower that needs longer is left out of the snapshot, since writes may be paused meanwhile.
 const FOLLOWER_WAIT_MAX: Duration = Duration::from_millis(50);

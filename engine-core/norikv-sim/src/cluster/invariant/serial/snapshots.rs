@@ -161,6 +161,10 @@ impl Invariants {
     /// A watch from the cursor must miss nothing. It may repeat an expiry, since a snapshot judges
     /// expiry by the latest time of its replicas.
     fn check_cursor(&self, request: &SnapshotScan, page: &Page) -> Result<(), String> {
+        if !request.keys.is_empty() {
+            return (page.cursor.is_empty().then_some(()))
+                .ok_or_else(|| "a list of keys has no cursor".into());
+        }
         let cursor = BTreeMap::from_iter(page.cursor.iter().copied());
         let index_of = |group| cursor.get(&group).copied().unwrap_or_default();
         // The cursor of an earlier page lowers this one, so the page may show later writes.
