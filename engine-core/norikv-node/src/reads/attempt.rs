@@ -180,6 +180,7 @@ impl Attempt {
                 };
                 let seal = (self.target.pins && holders.contains(&node)).then(|| Seal {
                     readers,
+                    is_strict: self.target.is_strict,
                     times: views.iter().map(|view| view.clock).collect(),
                 });
                 Step::Validate {

@@ -1,7 +1,7 @@
 //! The snapshots that this node keeps for [consistent reads](crate::reads).
 //!
 //! ```text
-//! Step::Pin ──► Unsealed ── Seal ──► New ── Renew ──► Continued ── Finish ──► Finished
+//! Step::Pin ──► Unsealed ── Seal ──► Preferred, or Required by a strict scan ── Finish ──► Finished
 //! ```
 //!
 //! In any state a pin ends with its lease, by a release, or to make room. **Invariant: only a sealed pin is
@@ -25,7 +25,7 @@ use crate::wire::{Ending, LeaseChange, Seal};
 #[derive(Debug, Default)]
 pub(crate) struct Pins {
     by_id: BTreeMap<SnapshotId, Pin>,
-    /// The pins of each tenant, the least useful first. No set is empty.
+    /// The pins of each tenant, the least useful first, and among equals the longest idle. No set is empty.
     by_tenant: BTreeMap<Tenant, BTreeSet<(State, Mono, SnapshotId)>>,
     next_sweep: Mono,
 }
@@ -46,9 +46,10 @@ pub(crate) struct Pin {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum State {
     Finished,
-    /// Its scan has not asked for a second page, and may never do so.
-    New,
-    Continued,
+    /// Its scan would continue on a new snapshot. Such scans are often abandoned without a release.
+    Preferred,
+    /// Its scan would fail.
+    Required,
     Unsealed,
 }
 
@@ -75,7 +76,12 @@ impl Pins {
     /// Seals the pin of an attempt, or drops it, even if it was sealed before.
     pub(super) fn end_attempt(&mut self, cx: &Context, ending: &Ending) {
         let id_at = |nth: u128| SnapshotId(ending.attempt.0.saturating_add(nth));
-        let Some(Seal { readers, times }) = &ending.seal else {
+        let Some(Seal {
+            readers,
+            is_strict,
+            times,
+        }) = &ending.seal
+        else {
             #[cfg(feature = "mutants")]
             if mutants::late_pin_counts() {
                 return;
@@ -92,7 +98,12 @@ impl Pins {
         for clock in &mut pin.groups {
             *clock = *find(times, clock.group, |clock| clock.group).unwrap_or(clock);
         }
-        (pin.state, pin.expires) = (State::New, cx.now + LEASE);
+        let state = if *is_strict {
+            State::Required
+        } else {
+            State::Preferred
+        };
+        (pin.state, pin.expires) = (state, cx.now + LEASE);
         for nth in 0..*readers {
             self.insert(cx, id_at(nth.into()), pin.clone());
         }
@@ -109,9 +120,7 @@ impl Pins {
         if range.is_some_and(|range| !pin.covers(range)) {
             return None;
         }
-        if pin.state != State::Finished {
-            self.set_state(cx, id, pin.state);
-        }
+        self.set_state(cx, id, pin.state);
         self.by_id.get(&id)
     }
 
@@ -121,9 +130,11 @@ impl Pins {
         (id, tenant): (SnapshotId, Tenant),
         change: LeaseChange,
     ) {
+        let Some(state) = self.readable(id, tenant).map(|pin| pin.state) else {
+            return;
+        };
         match change {
-            _ if self.readable(id, tenant).is_none() => {}
-            LeaseChange::Renew => self.set_state(cx, id, State::Continued),
+            LeaseChange::Renew => self.set_state(cx, id, state),
             LeaseChange::Finish => self.set_state(cx, id, State::Finished),
             LeaseChange::Release => drop(self.remove(cx, id)),
         }

@@ -66,6 +66,7 @@ pub(crate) struct Ending {
 pub(crate) struct Seal {
     /// Each reader gets its own id, counting up from the attempt's, so that it can release the pin alone.
     pub(crate) readers: u8,
+    pub(crate) is_strict: bool,
     /// The times by which all pins judge expiry, ascending by group.
     pub(crate) times: Vec<GroupTime>,
 }
@@ -110,6 +111,8 @@ pub(crate) struct Target {
     pub(crate) keys: KeySet,
     /// Whether it is a snapshot, and not a cut.
     pub(crate) pins: bool,
+    /// Whether its scan fails if the snapshot is lost.
+    pub(crate) is_strict: bool,
 }
 
 /// Asks the leader of group 0 for an attempt that pauses writes.

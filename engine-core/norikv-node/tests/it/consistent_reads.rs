@@ -319,7 +319,8 @@ fn a_read_needs_only_the_groups_of_its_keys() {
         assert_eq!(page.page.items.len(), 2);
 
         let failure = cluster.call(at, call(&self::scan("", 10))).unwrap_err();
-        assert_eq!(failure.kind, ErrorKind::NoLeader, "{failure}");
+        let per_group = cluster.call(at, Call::Scan(self::scan("", 10).scan));
+        assert_eq!(failure.kind, per_group.unwrap_err().kind, "{failure}");
     }
 }
 

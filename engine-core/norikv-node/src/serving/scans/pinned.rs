@@ -78,8 +78,8 @@ impl PinSearch {
             corruption
         } else if lacking.count() > plan.len() / 2 {
             let message = format!(
-                "the snapshot of this scan is gone from {group}: it was idle for a minute, or its nodes \
-                 have restarted or run out of space; start the scan again"
+                "no node has this scan's snapshot of {group}: it was idle for a minute or released, the nodes have \
+                 restarted or needed the room, or the cursor is that of another token or range; start the scan again"
             );
             Failure::rejected(ErrorKind::SnapshotLost, message)
         } else {

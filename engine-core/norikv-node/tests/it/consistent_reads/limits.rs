@@ -76,16 +76,19 @@ fn a_pin_serves_only_its_tenant_and_its_range() {
 }
 
 #[test]
-fn abandoned_scans_displace_neither_a_running_scan_nor_another_tenant() {
+fn abandoned_scans_displace_neither_a_strict_scan_nor_another_tenant() {
     let mut cluster = cluster(3, 3);
     cluster.delay_max = Duration::from_millis(1);
     let first_page = scan("key-", 1).strict(true);
     let request = cluster.begin_for("other", FIRST, call(&first_page), SECOND);
     let of_other = next(&first_page, &page_of(cluster.finish(request)));
-    let [(_, running), (_, abandoned)] = [(); 2].map(|()| pin(&mut cluster));
-    assert!(is_pinned(&mut cluster, &running));
+    let (_, running) = pin(&mut cluster);
+    // A plain loop pins its snapshot with the second page.
+    let plain = scan("key-", 1);
+    let second = next(&plain, &read(&mut cluster, FIRST, &plain));
+    let abandoned = next(&plain, &read(&mut cluster, FIRST, &second)).strict(true);
     for _ in 0..8 {
-        for request in cluster.begin_all(FIRST, vec![call(&first_page); 130]) {
+        for request in cluster.begin_all(FIRST, vec![call(&second); 130]) {
             cluster.finish(request).unwrap();
         }
     }
