@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use bytes::Bytes;
-use norikv_client::{Client, Error, Item};
+use norikv_client::{Client, Consistency, Error, Item};
 use norikv_types::ErrorKind;
 use tokio::time::timeout;
 
@@ -26,6 +26,7 @@ pub(crate) struct Export<'a> {
     pub(crate) format: &'a Format,
     /// Whether a value may be written without an expiry time that the format cannot hold.
     pub(crate) may_omit_expiries: bool,
+    pub(crate) consistency: Consistency,
     /// Whether to gather a snapshot if the cluster is too old to serve one.
     pub(crate) requires_snapshot: bool,
 }
@@ -74,7 +75,7 @@ impl Export<'_> {
         progress: &impl ExportProgress,
     ) -> Result<u64> {
         let count = |records| progress.keys(records);
-        let mut pages = SnapshotPages::new(client, self.prefix);
+        let mut pages = SnapshotPages::new(client, self.prefix, self.consistency);
         let mut items = pages.next().await?;
         if self.requires_snapshot && !pages.scan.is_snapshot() {
             let mut snapshot = Snapshot::gather(client, self.prefix, progress).await?;

@@ -44,7 +44,7 @@ impl Pages {
     }
 }
 
-/// Reads the keys with a prefix from one snapshot, unless the cluster's version is below 7.
+/// Reads the keys with a prefix from one snapshot, unless the level is weaker or the cluster's version below 7.
 #[derive(Debug)]
 pub(crate) struct SnapshotPages {
     pub(crate) scan: Scan,
@@ -52,9 +52,9 @@ pub(crate) struct SnapshotPages {
 }
 
 impl SnapshotPages {
-    pub(crate) fn new(client: &Client, prefix: &[u8]) -> Self {
+    pub(crate) fn new(client: &Client, prefix: &[u8], consistency: Consistency) -> Self {
         Self {
-            scan: client.scan_all(prefix, Consistency::Linearizable),
+            scan: client.scan_all(prefix, consistency),
             size: PageSize(PAGE_KEYS_MAX),
         }
     }

@@ -138,6 +138,8 @@ fn with_range<'a>(own: &[&'a str]) -> Vec<&'a str> {
 fn prefers(headers: &HeaderMap, preference: &str) -> bool {
     (headers.get_all("prefer").iter())
         .flat_map(|list| list.to_str().unwrap_or_default().split(','))
+        // A preference may have parameters (RFC 7240).
+        .filter_map(|listed| listed.split(';').next())
         .any(|listed| listed.trim().eq_ignore_ascii_case(preference))
 }
 

@@ -73,7 +73,7 @@ async fn http_scan_passes_its_snapshot_in_the_token() {
     let uri = format!("/kv?cursor={token}&watch_cursor={positions}");
     ask(
         &service,
-        request("GET", &uri, "watch-cursor=body, Snapshot"),
+        request("GET", &uri, "watch-cursor=body, Snapshot; x=1"),
     )
     .await;
     let read = last_read(&service);

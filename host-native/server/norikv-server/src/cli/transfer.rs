@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 
+use super::Freshness;
 use crate::import::{Charset, Loss};
 
 #[derive(Debug, Args)]
@@ -76,6 +77,9 @@ pub(crate) struct ExportArgs {
     /// Remove the prefix from the keys. `import --prefix` adds a prefix back.
     #[arg(long)]
     pub(crate) strip_prefix: bool,
+    /// The consistency level of the reads.
+    #[arg(long, value_enum, default_value_t, conflicts_with_all = ["snapshot", "skip_corrupt"])]
+    pub(crate) consistency: Freshness,
     /// Export a point-in-time snapshot even below cluster version 7, where it is buffered in TMPDIR
     /// and requires a token without prefixes. From that version on, this is the default.
     #[arg(long)]

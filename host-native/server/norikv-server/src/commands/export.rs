@@ -46,6 +46,7 @@ pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
         // A user who names a format without expiry times has chosen to drop them. A rescue saves all
         // that it can, and its exit code says what it lacks.
         may_omit_expiries: args.format.is_some() || args.skip_corrupt,
+        consistency: args.consistency.into(),
         requires_snapshot: args.snapshot,
     };
     let rescue_store = match &args.namespaces_to {

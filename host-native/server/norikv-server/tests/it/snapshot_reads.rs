@@ -72,3 +72,22 @@ async fn commands_keep_their_snapshot_while_their_output_is_blocked() {
         assert!(String::from_utf8(output.stdout).unwrap().contains(&last));
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "starts processes; `cargo xtask test` runs it"]
+async fn export_per_group_reads_each_page_at_its_own_time() {
+    let cluster = Cluster::start();
+    let client = client_of(&Vec::from_iter(&cluster.nodes));
+    let count = 21_000;
+    store(&client, count, "a value that is long enough to fill a pipe").await;
+    let mut export = cluster.command(&["export", "--consistency=per_group"]);
+    let mut child = export.stdout(Stdio::piped()).spawn().unwrap();
+    child.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+    client
+        .batch(vec![Write::put(key(count), "late")])
+        .await
+        .unwrap();
+    let output = child.wait_with_output().unwrap();
+    assert!(output.status.success(), "{}", output.status);
+    assert!(String::from_utf8(output.stdout).unwrap().contains("late"));
+}
