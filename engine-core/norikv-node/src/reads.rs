@@ -56,7 +56,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use norikv_protocol::{Consistency, Failure, Response, SnapshotId, Source};
-use norikv_types::{GroupId, Mono};
+use norikv_types::Mono;
 
 use self::attempt::{Attempt, Mode, Progress, Requester};
 pub(crate) use self::env::Env;
@@ -182,7 +182,7 @@ impl Reads {
         }
     }
 
-    /// Queues a [`Work::PausedAttempt`] that has reached the leader of group 0.
+    /// Queues a [`Work::PausedAttempt`] that has reached its group's leader.
     pub(crate) fn queue_pause(&mut self, env: &mut Env<'_>, id: PendingId) -> Action {
         self.pauses.queue(env.requests, id)
     }
@@ -316,8 +316,8 @@ impl Reads {
                 self.begin_round(env, attempt);
             }
             Next::Pause(pause, deadline) => {
-                let work = Work::PausedAttempt(Box::new(pause));
-                let request = PendingRequest::new(GroupId(0), work, Client::Read(id), deadline);
+                let (group, work) = (pause.group(), Work::PausedAttempt(Box::new(pause)));
+                let request = PendingRequest::new(group, work, Client::Read(id), deadline);
                 env.requests.start_later(env.cx, request);
             }
             Next::Probe(groups) => {

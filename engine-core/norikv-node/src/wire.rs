@@ -334,7 +334,7 @@ pub(crate) enum Work {
     ListUnlocked(Box<GroupsScan>),
     /// Take a step of a consistent read at one node. The request's group has no meaning.
     Visit(Box<Visit>),
-    /// Take a snapshot or a cut while writes are paused. The request's group is the first.
+    /// Take a snapshot or a cut while writes are paused.
     PausedAttempt(Box<PauseRequest>),
     /// Read the timers that are due. Like the variants below, it never leaves its node. They stay
     /// the last ones.

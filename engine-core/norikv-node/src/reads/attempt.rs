@@ -101,9 +101,15 @@ impl Attempt {
         } else {
             timeout
         };
-        Round::begin(env, id, self.target.groups.clone(), timeout, |node| {
+        let round = Round::begin(env, id, self.target.groups.clone(), timeout, |node| {
             self.step(node)
-        })
+        });
+        // The report of a follower that lags confirms its leader, but comes without a pin.
+        if self.target.pins && matches!(self.phase, Phase::Pinning { .. }) {
+            round.awaiting_majorities()
+        } else {
+            round
+        }
     }
 
     pub(super) fn end_round(

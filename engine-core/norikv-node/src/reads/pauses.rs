@@ -1,10 +1,11 @@
-//! Decides when the leader of group 0 may pause writes for a contended read.
+//! Decides when a leader may pause writes for a contended read. That of group 0 serves all reads of several
+//! groups, and each other leader the reads of its group alone.
 //!
 //! The requests that wait are served together in one *window*, with an attempt for each distinct target. One
 //! window runs at a time.
 //!
 //! **Invariant: apart from a short burst, a tenant pauses writes for at most an eighth of the time, and all
-//! tenants together for at most a fifth.** A new leader starts with a new budget.
+//! tenants together for at most a fifth, through one node.** A new leader starts with a new budget.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

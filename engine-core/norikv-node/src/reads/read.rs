@@ -41,7 +41,7 @@ use crate::base::context::Context;
 use crate::base::mutants;
 use crate::ports::inspection::{Check, KeySet};
 use crate::reservation::Reservation;
-use crate::serving::limits::{groups_of_keys, groups_of_prefix};
+use crate::serving::limits::{groups_of_keys, groups_of_scan};
 use crate::serving::scans::{Basis, ScanOptions, lower};
 use crate::state_machine::{range_of_page, remaining_range};
 use crate::wire::{PauseRequest, Taken, Target};
@@ -117,7 +117,7 @@ pub(super) enum Next {
     Scan(Box<Scan>, ScanOptions),
     Validate(Check),
     Attempt(Target, Mode),
-    /// Ask the leader of group 0 for a paused attempt, and wait until this time.
+    /// Ask for a paused attempt, and wait until this time.
     Pause(PauseRequest, Mono),
     Probe(Vec<GroupId>),
     Respond(Result<Response, Failure>),
@@ -152,7 +152,7 @@ impl Read {
     pub(super) fn of_scan(cx: &Context, caller: Caller, call: Box<SnapshotScan>) -> Self {
         let mut groups = groups_of_keys(cx, &call.keys);
         if groups.is_empty() {
-            groups = groups_of_prefix(cx, &call.scan.prefix);
+            groups = groups_of_scan(cx, &call.scan);
         }
         Self {
             call: Some(call),
@@ -385,7 +385,7 @@ impl Read {
         };
         let limit = pauses::limit_of(&pause);
         self.state = State::Attempting(Mode::Paused(limit));
-        let deadline = if self.groups[0] == GroupId(0) {
+        let deadline = if self.groups.contains(&pause.group()) {
             self.caller.deadline
         } else {
             // This read can do without group 0, and must not wait for an election there.

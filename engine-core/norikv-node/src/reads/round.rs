@@ -24,6 +24,8 @@ use crate::wire::{ReplicaTerm, Step, Visit, Work};
 pub(super) struct Round {
     /// The groups that have no linearizable view yet.
     unconfirmed: Vec<GroupId>,
+    /// The groups that should have a view on a majority of their voters, and do not yet.
+    scarce: Vec<GroupId>,
     /// The number of nodes without a result.
     outstanding: usize,
     terms: Vec<(NodeId, Vec<ReplicaTerm>)>,
@@ -64,6 +66,7 @@ impl Round {
         let outstanding = visit_all(env, Client::Round(id), &groups, timeout, step);
         Self {
             unconfirmed: groups,
+            scarce: Vec::new(),
             outstanding,
             terms: Vec::with_capacity(outstanding),
             findings: Findings {
@@ -72,6 +75,12 @@ impl Round {
             },
             locked: None,
         }
+    }
+
+    /// Makes it wait for views on a majority of each group's voters, for as long as a node may yet report one.
+    pub(super) fn awaiting_majorities(mut self) -> Self {
+        self.scarce.clone_from(&self.unconfirmed);
+        self
     }
 
     /// Adds the result of a node. Returns the round's own result, once it has one.
@@ -93,11 +102,19 @@ impl Round {
                         .zip(read_index)
                         .is_none_or(|(view, read_index)| view.applied.index < read_index.index)
                 });
+                self.scarce.retain(|&group| {
+                    let leaders = self.terms.iter().filter_map(|(_, terms)| {
+                        find(terms, group, |replica| replica.group)?.lead.as_ref()
+                    });
+                    let voter_count = leaders.map(|(_, voters)| voters.len()).max();
+                    voter_count
+                        .is_none_or(|count| self.findings.views_of(group).count() <= count / 2)
+                });
             }
             Err(failure) if failure.is_locked() => self.locked = Some(failure),
             Ok(_) | Err(_) => {}
         }
-        if self.unconfirmed.is_empty() {
+        if self.unconfirmed.is_empty() && (self.scarce.is_empty() || self.outstanding == 0) {
             return Some(Ok(core::mem::take(&mut self.findings)));
         }
         (self.outstanding == 0).then(|| {

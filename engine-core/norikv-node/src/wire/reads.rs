@@ -115,7 +115,7 @@ pub(crate) struct Target {
     pub(crate) is_strict: bool,
 }
 
-/// Asks the leader of group 0 for an attempt that pauses writes.
+/// Asks for an attempt that pauses writes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct PauseRequest {
     pub(crate) target: Target,
@@ -128,6 +128,16 @@ pub(crate) struct PauseRequest {
 pub(crate) enum Taken {
     Snapshot(SnapshotId),
     Cut(Vec<GroupPosition>),
+}
+
+impl PauseRequest {
+    /// The group whose leader runs the attempt. A read of one group must not depend on any other.
+    pub(crate) fn group(&self) -> GroupId {
+        match self.target.groups[..] {
+            [only] => only,
+            _ => GroupId(0),
+        }
+    }
 }
 
 impl Seal {

@@ -9,8 +9,8 @@ use norikv_node::RequestId;
 use norikv_node::config::NodeConfig;
 use norikv_placement::shard_of;
 use norikv_protocol::{
-    Call, Consistency, Continuity, Cut, Execute, Expiry, Failure, Put, Response, Resume, Scan,
-    SnapshotPage, SnapshotScan, Txn, TxnStep, cluster_version,
+    Bounds, Call, Consistency, Continuity, Cut, Execute, Expiry, Failure, Put, Response, Resume,
+    Scan, SnapshotPage, SnapshotScan, Txn, TxnStep, cluster_version,
 };
 use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
@@ -321,6 +321,57 @@ fn a_read_needs_only_the_groups_of_its_keys() {
         let failure = cluster.call(at, call(&self::scan("", 10))).unwrap_err();
         let per_group = cluster.call(at, Call::Scan(self::scan("", 10).scan));
         assert_eq!(failure.kind, per_group.unwrap_err().kind, "{failure}");
+    }
+}
+
+#[test]
+fn a_tag_that_transactions_keep_locked_is_read_without_group_0() {
+    let mut cluster = cluster_with(3, 11, |config| config.replication = 1);
+    let lost = cluster.leader(GroupId(0)).unwrap();
+    let alive =
+        Vec::from_iter((0..8).filter(|group| cluster.leader(GroupId(*group)) != Some(lost)));
+    let (tags, at) = (
+        [tag(alive[0]), tag(alive[1])],
+        cluster.leader(GroupId(alive[0])).unwrap(),
+    );
+    cluster.kill(lost);
+    let transfer = |nth| {
+        let steps = tags
+            .iter()
+            .map(|tag| TxnStep::increment(format!("{tag}{nth}"), 1));
+        Call::Execute(Execute::new(Txn::new(steps.collect())))
+    };
+    let mut writers = Writers::start_at(&mut cluster, at, (0..16).map(transfer).collect());
+    let mut between_bounds = scan("", 100);
+    let [from, to] = ["0", "9"].map(|key| Some(format!("{}{key}", tags[0]).into()));
+    between_bounds.scan.listing.bounds = Bounds::new(from, to);
+    for scan in [scan(&tags[0], 100), between_bounds].iter().cycle().take(6) {
+        let request = cluster.begin(at, call(scan), SECOND);
+        page_of(writers.finish(&mut cluster, request));
+    }
+}
+
+#[test]
+fn a_snapshot_has_a_second_pin_although_a_follower_lags() {
+    for seed in 1..=6 {
+        let mut cluster = cluster(3, seed);
+        let leader = cluster.leader(GroupId(1)).unwrap();
+        let [lagging, sound] = [0, 1].map(|step| NodeId((leader.0 + step) % 3 + 1));
+        cluster.stalled = Some(lagging);
+        for nth in 0..2 {
+            cluster.put(leader, &format!("{}{nth}", tag(1)), "1");
+        }
+        // The sound follower's report then often comes after that of the lagging one.
+        cluster.delay_max = SECOND / 4;
+        let scan = scan(&tag(1), 1).strict(true);
+        let first = read(&mut cluster, leader, &scan);
+        cluster.resume_applier();
+        cluster.run_for(SECOND);
+        cluster.kill(leader);
+        assert_eq!(
+            read(&mut cluster, sound, &next(&scan, &first)).continuity,
+            Continuity::Same
+        );
     }
 }
 

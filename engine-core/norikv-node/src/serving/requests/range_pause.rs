@@ -4,13 +4,14 @@
 //! validation finds a write, and the read tries again.
 
 use alloc::vec::Vec;
+use core::time::Duration;
 
-use norikv_protocol::SnapshotId;
+use norikv_protocol::{Expect, SnapshotId};
 use norikv_types::{GroupId, Mono};
 
 use super::pause::Verdict;
 use crate::base::ids::PendingId;
-use crate::command::{Command, Purpose};
+use crate::command::{Command, Operation, Purpose};
 use crate::ports::inspection::KeySet;
 use crate::wire::Work;
 
@@ -98,3 +99,23 @@ impl RangePauses {
         core::mem::take(&mut self.held)
     }
 }
+
+/// How long a pause may hold `work` back, if that renews a short lock. Over slow links a whole pause would cost its
+/// holder the lock, whereas the read only has to try again.
+pub(super) fn patience_of(work: &Work) -> Option<Duration> {
+    let Operation::Put {
+        expect: Expect::Version(_),
+        ttl_ms: Some(ttl_ms),
+        ..
+    } = Command::decode(work.command()?).ok()?.operation
+    else {
+        return None;
+    };
+    let patience = Duration::from_millis(ttl_ms / 8).max(PATIENCE_MIN);
+    (patience < PATIENCE_MAX).then_some(patience)
+}
+
+/// Pauses within one data centre are shorter, so that no stream of such writes can starve a read there.
+const PATIENCE_MIN: Duration = Duration::from_millis(250);
+/// No pause is longer.
+const PATIENCE_MAX: Duration = Duration::from_secs(5);

@@ -3,11 +3,13 @@
 use std::time::Duration;
 
 use norikv_node::io::Input;
-use norikv_protocol::{Call, Continuity, Resume, SnapshotId, SnapshotLease, SnapshotScan};
-use norikv_types::{ErrorKind, NodeId};
+use norikv_protocol::{
+    Call, Continuity, Expect, Expiry, Put, Resume, SnapshotId, SnapshotLease, SnapshotScan,
+};
+use norikv_types::{ErrorKind, GroupId, NodeId};
 
 use super::{SECOND, Writers, call, cluster, next, overwrite_all, page_of, read, scan};
-use crate::cluster::{Cluster, put};
+use crate::cluster::{Cluster, put, written};
 use crate::transactions::{FIRST, key};
 
 /// Pins a snapshot. Returns it, and the request for its second page.
@@ -202,4 +204,26 @@ fn a_read_that_cannot_wait_for_its_pause_names_the_alternative() {
     let failure = writers.finish(&mut cluster, request).unwrap_err();
     assert_eq!(failure.kind, ErrorKind::TimedOut);
     assert!(failure.message.contains("per_group"), "{failure}");
+}
+
+#[test]
+fn a_pause_over_slow_links_lets_the_renewal_of_a_short_lock_pass() {
+    let mut cluster = cluster(3, 8);
+    let (lock, at) = (key(3, 1), cluster.leader(GroupId(3)).unwrap());
+    let mut version = cluster.put(at, &lock, "holder");
+    cluster.delay_max = Duration::from_millis(150);
+    let calls = (0..32).map(|nth| put(&key(nth % 8, 0), "1"));
+    let mut writers = Writers::start(&mut cluster, calls.collect());
+    let reading = cluster.begin(FIRST, call(&scan("key-", 100)), 30 * SECOND);
+    let mut longest = Duration::ZERO;
+    while !cluster.replies.contains_key(&reading) {
+        let mut renewal = Put::new(lock.clone().into(), "holder".into());
+        (renewal.expect, renewal.expiry) = (Expect::Version(version), Expiry::AfterMs(2_000));
+        let began = cluster.now;
+        version = written(writers.call(&mut cluster, at, Call::Put(renewal)));
+        longest = longest.max(cluster.now.since(began));
+    }
+    // A holder gives up two thirds of a second after its renewal was due.
+    assert!(longest < SECOND * 2 / 3, "{longest:?}");
+    assert!(writers.longest > SECOND, "{:?}", writers.longest);
 }

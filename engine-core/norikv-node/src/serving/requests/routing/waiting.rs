@@ -18,7 +18,9 @@ use crate::replicas::LocalReplicas;
 use crate::response::WorkResult;
 use crate::serving::lock_queue::{self, Candidate, Decision, Verdict};
 use crate::serving::requests::action::BlockingLock;
-use crate::serving::requests::{Action, PendingRequest, Requests, Stage, pause, turns};
+use crate::serving::requests::{
+    Action, PendingRequest, Requests, Stage, pause, range_pause, turns,
+};
 use crate::wire::{PauseOrder, Work};
 
 impl Requests {
@@ -32,17 +34,26 @@ impl Requests {
         }
         let pending = &self.table[id];
         let group = pending.group;
-        let verdict = match self.write_pauses.check(group, id, &pending.work) {
-            pause::Verdict::Propose => self.range_pauses.check(group, id, &pending.work),
-            verdict @ (pause::Verdict::Held | pause::Verdict::Conflict) => verdict,
-        };
+        let (mut verdict, mut resume_at) =
+            (self.write_pauses.check(group, id, &pending.work), None);
+        if verdict == pause::Verdict::Propose {
+            verdict = self.range_pauses.check(group, id, &pending.work);
+            if verdict == pause::Verdict::Held {
+                resume_at = range_pause::patience_of(&pending.work)
+                    .map(|patience| pending.started + patience);
+            }
+        }
         match verdict {
             pause::Verdict::Propose => {}
             pause::Verdict::Conflict => return Break(Action::CONFLICT),
+            pause::Verdict::Held if resume_at.is_some_and(|at| at <= cx.now) => {}
             pause::Verdict::Held => {
                 // A prepare behind it must get its turn, and abort because of the pause.
                 self.leave_lock_queue(cx, group, id);
                 self.table.set_stage(id, Stage::Paused);
+                if let Some(at) = resume_at {
+                    self.defer_until(at, id, Action::Resume);
+                }
                 return Break(Action::Wait);
             }
         }
