@@ -5,9 +5,9 @@
 //! 1. **Two rounds that agree.** The second starts when the first has ended. A key that is the same in
 //!    both did not change in between, so all keys had these values at the instant between the rounds.
 //!    This needs no log entry, and only the groups of the keys.
-//! 2. **A transaction** that only reads, if the keys and values fit into one.
+//! 2. **A transaction** that only reads, if there are few keys.
 //! 3. **A snapshot**, page by page. It may pause the writers of these keys.
-//! 4. Below cluster version 7, which has no snapshots, **key by key**. Only this can mix states.
+//! 4. Below cluster version 7, which has no snapshots, a larger transaction, or else **key by key**. Only this can mix states.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -106,18 +106,25 @@ impl<'a> KeySetRead<'a> {
             Rounds::Agree(items) => return Ok(items),
             Rounds::Conflict { value_bytes } => value_bytes,
         };
-        if self.keys.len() <= Txn::STEPS_MAX && value_bytes <= Txn::READ_BYTES_MAX {
-            match self.read_in_transaction().await {
-                Err(failure) if failure.kind == ErrorKind::TooLarge => {}
-                result => return result,
-            }
+        let fits = self.keys.len() <= Txn::STEPS_MAX && value_bytes <= Txn::READ_BYTES_MAX;
+        let is_small = self.keys.len() <= LOCKED_KEYS_MAX;
+        if fits
+            && is_small
+            && let Some(items) = self.try_transaction().await?
+        {
+            return Ok(items);
         }
         match self.read_snapshot().await {
-            Err(failure) if failure.needs_upgrade => {
-                self.key_by_key(Consistency::Linearizable).await
-            }
-            result => result,
+            Err(failure) if failure.needs_upgrade => {}
+            result => return result,
         }
+        if fits
+            && !is_small
+            && let Some(items) = self.try_transaction().await?
+        {
+            return Ok(items);
+        }
+        self.key_by_key(Consistency::Linearizable).await
     }
 
     /// Like [`atomically`](Self::atomically), but never delays a writer. Returns `None` if a key changed
@@ -213,6 +220,14 @@ impl<'a> KeySetRead<'a> {
                 *since = index.max(*since);
             }
             round.collected.extend(page.items)?;
+        }
+    }
+
+    /// `None` if the values have grown too large for a transaction.
+    async fn try_transaction(&self) -> Result<Option<BTreeMap<Bytes, Item>>, Failure> {
+        match self.read_in_transaction().await {
+            Err(failure) if failure.kind == ErrorKind::TooLarge => Ok(None),
+            result => result.map(Some),
         }
     }
 
@@ -349,3 +364,6 @@ pub(crate) fn check_value_bytes(bytes: u64, bytes_max: u64) -> Result<(), Failur
 
 /// The calls of one read in progress. Each reserves room for a whole value.
 const RUNNING_MAX: usize = 64;
+
+/// A transaction's locks delay writers without the budget that a snapshot's pauses have.
+const LOCKED_KEYS_MAX: usize = 16;
