@@ -164,7 +164,7 @@ impl Read {
     /// The first step, and the one after a sleep.
     pub(super) fn begin(&mut self, env: &mut Env<'_>) -> Next {
         let Some(call) = &self.call else {
-            return self.attempt(env.cx, Mode::Validated);
+            return self.attempt(Mode::Validated);
         };
         let version = env.routes.cluster_version(env.cx);
         let wants_snapshot = call.scan.consistency == Consistency::Linearizable;
@@ -180,7 +180,7 @@ impl Read {
                 None if call.keys.is_empty() && self.sleeps == 0 => {
                     self.read_live(self.groups.len() == 1)
                 }
-                Some(Resume::FirstPage(_)) | None => self.attempt(env.cx, Mode::Validated),
+                Some(Resume::FirstPage(_)) | None => self.attempt(Mode::Validated),
             };
         }
         self.state = State::PerGroup;
@@ -196,7 +196,7 @@ impl Read {
         match (core::mem::replace(&mut self.state, State::Sleeping), result) {
             (State::PerGroup, Ok(page)) => self.respond(page, None, Continuity::PerGroup),
             (State::Reading { is_confirmed }, Ok(page)) => {
-                self.handle_live_page(env.cx, page, is_confirmed)
+                self.handle_live_page(page, is_confirmed)
             }
             (State::Comparing { snapshot, seen }, Ok(page)) => {
                 self.compare(env, snapshot, seen, &page)
@@ -261,7 +261,7 @@ impl Read {
             self.obstacle = Some(Obstacle::Changed);
             self.pause(env.cx)
         } else {
-            self.attempt(env.cx, Mode::Validated)
+            self.attempt(Mode::Validated)
         }
     }
 
@@ -296,7 +296,7 @@ impl Read {
             }
             Obstacle::Changed if self.groups.len() == 1 && self.single_views < SINGLE_VIEWS_MAX => {
                 self.single_views += 1;
-                self.attempt(env.cx, Mode::OneView)
+                self.attempt(Mode::OneView)
             }
             Obstacle::Changed => self.pause(env.cx),
         }
@@ -345,9 +345,9 @@ impl Read {
         self.scan(self.call().scan.clone(), basis)
     }
 
-    fn handle_live_page(&mut self, cx: &Context, page: Page, is_confirmed: bool) -> Next {
+    fn handle_live_page(&mut self, page: Page, is_confirmed: bool) -> Next {
         if self.must_pin(&page) {
-            return self.attempt(cx, Mode::Validated);
+            return self.attempt(Mode::Validated);
         }
         let is_valid = self.groups.len() == 1;
         #[cfg(feature = "mutants")]
@@ -370,14 +370,12 @@ impl Read {
         Next::Validate(check)
     }
 
-    fn attempt(&mut self, cx: &Context, mode: Mode) -> Next {
-        cx.metrics.snapshot_attempts.add(1);
+    fn attempt(&mut self, mode: Mode) -> Next {
         self.state = State::Attempting(mode);
         Next::Attempt(self.target(), mode)
     }
 
     fn pause(&mut self, cx: &Context) -> Next {
-        cx.metrics.snapshot_attempts.add(1);
         let round_trip_ms = self.round_trip.unwrap_or_default().as_millis();
         let pause = PauseRequest {
             target: self.target(),

@@ -59,7 +59,6 @@ pub(crate) struct NodeMetrics {
     pub(crate) cut_pause: Counter,
     pub(crate) pauses: Counter,
     pub(crate) read_retries: Counter,
-    pub(crate) snapshot_attempts: Counter,
     pub(crate) pins: Gauge,
     pub(crate) pinned_bytes: Gauge,
     pub(crate) pins_evicted: Counter,
@@ -78,6 +77,9 @@ impl NodeMetrics {
         for kind in CallKind::ALL {
             let word = kind.word();
             for outcome in OUTCOMES {
+                if outcome == ErrorKind::SnapshotLost.code() && kind != CallKind::Scan {
+                    continue;
+                }
                 let labels = [("kind", word), ("outcome", outcome)];
                 let help = "Client requests to this node, by outcome.";
                 requests.insert(
@@ -213,10 +215,6 @@ impl NodeMetrics {
             read_retries: counter(
                 "norikv_read_retries",
                 "Tries of consistent reads that had to be repeated, mostly because their keys had changed.",
-            )?,
-            snapshot_attempts: counter(
-                "norikv_read_snapshot_attempts",
-                "Attempts to pin a snapshot for a read, or to take a cut.",
             )?,
             pins: gauge(
                 "norikv_read_pins",
