@@ -41,7 +41,7 @@ use crate::base::context::Context;
 use crate::base::mutants;
 use crate::ports::inspection::{Check, KeySet};
 use crate::reservation::Reservation;
-use crate::serving::limits::{groups_of_keys, groups_of_scan};
+use crate::serving::limits::{groups_of_keys, groups_of_prefix};
 use crate::serving::scans::{Basis, ScanOptions, lower};
 use crate::state_machine::{range_of_page, remaining_range};
 use crate::wire::{PauseRequest, Taken, Target};
@@ -152,7 +152,7 @@ impl Read {
     pub(super) fn of_scan(cx: &Context, caller: Caller, call: Box<SnapshotScan>) -> Self {
         let mut groups = groups_of_keys(cx, &call.keys);
         if groups.is_empty() {
-            groups = groups_of_scan(cx, &call.scan);
+            groups = groups_of_prefix(cx, &call.scan.prefix);
         }
         Self {
             call: Some(call),

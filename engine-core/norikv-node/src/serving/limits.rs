@@ -167,18 +167,10 @@ pub(crate) fn group_of_prefix(cx: &Context, prefix: &[u8]) -> Option<GroupId> {
     shard_of_prefix(prefix).map(|shard| cx.router.group_of(shard))
 }
 
-/// The groups that may have keys of `scan`, ascending.
-pub(crate) fn groups_of_scan(cx: &Context, scan: &Scan) -> Vec<GroupId> {
-    let of_bounds = || {
-        // Every key between two bounds begins with their common prefix.
-        let (from, to) = (
-            scan.listing.bounds.from.as_ref()?,
-            scan.listing.bounds.to.as_ref()?,
-        );
-        let common = from.iter().zip(to).take_while(|(one, other)| one == other);
-        group_of_prefix(cx, &from[..common.count()])
-    };
-    match group_of_prefix(cx, &scan.prefix).or_else(of_bounds) {
+/// The groups that may have keys with `prefix`, ascending. A scan's bounds do not narrow them, since its cursor must
+/// serve a watch of the whole prefix.
+pub(crate) fn groups_of_prefix(cx: &Context, prefix: &[u8]) -> Vec<GroupId> {
+    match group_of_prefix(cx, prefix) {
         Some(group) => alloc::vec![group],
         None => cx.data_groups().collect(),
     }

@@ -47,7 +47,7 @@ pub(crate) use self::merge::lower;
 pub(crate) use self::pinned::PinSearch;
 pub(crate) use self::scatter::Routes;
 use super::calls::of_group;
-use super::limits::{PARTS_PER_PAGE, groups_of_keys, groups_of_scan, share_bytes};
+use super::limits::{PARTS_PER_PAGE, groups_of_keys, groups_of_prefix, share_bytes};
 use super::requests::{Finished, PendingRequest, Requests};
 use crate::RequestId;
 use crate::base::context::Context;
@@ -175,7 +175,7 @@ impl Scans {
                     groups_of_keys(cx, &search.keys)
                 }
                 Basis::Live | Basis::Unconfirmed | Basis::Unlocked | Basis::Pinned(_) => {
-                    groups_of_scan(cx, &call)
+                    groups_of_prefix(cx, &call.prefix)
                 }
             },
             prefix: call.prefix,

@@ -9,8 +9,8 @@ use norikv_node::RequestId;
 use norikv_node::config::NodeConfig;
 use norikv_placement::shard_of;
 use norikv_protocol::{
-    Bounds, Call, Consistency, Continuity, Cut, Execute, Expiry, Failure, Put, Response, Resume,
-    Scan, SnapshotPage, SnapshotScan, Txn, TxnStep, cluster_version,
+    Call, Consistency, Continuity, Cut, Execute, Expiry, Failure, Put, Response, Resume, Scan,
+    SnapshotPage, SnapshotScan, Txn, TxnStep, cluster_version,
 };
 use norikv_types::{ErrorKind, GroupId, Mono, NodeId};
 
@@ -342,11 +342,8 @@ fn a_tag_that_transactions_keep_locked_is_read_without_group_0() {
         Call::Execute(Execute::new(Txn::new(steps.collect())))
     };
     let mut writers = Writers::start_at(&mut cluster, at, (0..16).map(transfer).collect());
-    let mut between_bounds = scan("", 100);
-    let [from, to] = ["0", "9"].map(|key| Some(format!("{}{key}", tags[0]).into()));
-    between_bounds.scan.listing.bounds = Bounds::new(from, to);
-    for scan in [scan(&tags[0], 100), between_bounds].iter().cycle().take(6) {
-        let request = cluster.begin(at, call(scan), SECOND);
+    for _ in 0..6 {
+        let request = cluster.begin(at, call(&scan(&tags[0], 100)), SECOND);
         page_of(writers.finish(&mut cluster, request));
     }
 }
