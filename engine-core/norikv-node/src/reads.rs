@@ -116,7 +116,7 @@ impl Reads {
             ReadCall::Scan(scan) => Read::of_scan(env.cx, caller, scan),
             ReadCall::Cut => Read::of_cut(env.cx, caller),
             ReadCall::Lease(lease) => {
-                self.leases.handle_call(env, caller.tenant(), lease);
+                leases::handle_call(env, caller.tenant(), lease);
                 let (now, response) = (env.cx.now, Ok(Response::Absent));
                 return env
                     .cx
@@ -235,7 +235,7 @@ impl Reads {
             && at <= env.cx.now
         {
             self.timers.pop_first();
-            self.step(env, id, Read::handle_timeout);
+            self.step(env, id, |read, env| read.handle_timeout(env));
         }
     }
 

@@ -20,14 +20,6 @@ pub(super) struct Leases {
 }
 
 impl Leases {
-    pub(super) fn handle_call(&mut self, env: &mut Env<'_>, tenant: [u8; 8], lease: SnapshotLease) {
-        match lease {
-            _ if env.routes.cluster_version(env.cx) < cluster_version::SNAPSHOT_READS => {}
-            SnapshotLease::Renew(id) => broadcast(env, id, tenant, LeaseChange::Renew),
-            SnapshotLease::Release(id) => release(env, id, tenant),
-        }
-    }
-
     /// Notes a later page of a snapshot. A page renews only the pins that it reads, and the others must last too.
     pub(super) fn note_page(
         &mut self,
@@ -49,6 +41,14 @@ impl Leases {
             self.order.push_back((now, id));
             broadcast(env, id, tenant, LeaseChange::Renew);
         }
+    }
+}
+
+pub(super) fn handle_call(env: &mut Env<'_>, tenant: [u8; 8], lease: SnapshotLease) {
+    match lease {
+        _ if env.routes.cluster_version(env.cx) < cluster_version::SNAPSHOT_READS => {}
+        SnapshotLease::Renew(id) => broadcast(env, id, tenant, LeaseChange::Renew),
+        SnapshotLease::Release(id) => release(env, id, tenant),
     }
 }
 

@@ -87,7 +87,7 @@ impl Pauses {
                     ids.push(id);
                 }
                 None if turn <= cx.now && has_room => {
-                    attempts.push((pause.target.clone(), limit, alloc::vec![id]))
+                    attempts.push((pause.target.clone(), limit, alloc::vec![id]));
                 }
                 None => {
                     turns.push(turn);

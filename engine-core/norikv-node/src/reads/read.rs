@@ -162,7 +162,7 @@ impl Read {
     }
 
     /// The first step, and the one after a sleep.
-    pub(super) fn begin(&mut self, env: &mut Env<'_>) -> Next {
+    pub(super) fn begin(&mut self, env: &Env<'_>) -> Next {
         let Some(call) = &self.call else {
             return self.attempt(Mode::Validated);
         };
@@ -229,7 +229,7 @@ impl Read {
     /// Handles the `findings` of the round in which its check had this position.
     pub(super) fn handle_validation(
         &mut self,
-        env: &mut Env<'_>,
+        env: &Env<'_>,
         findings: Option<&Findings>,
         check: u32,
     ) -> Next {
@@ -314,7 +314,7 @@ impl Read {
         }
     }
 
-    pub(super) fn handle_timeout(&mut self, env: &mut Env<'_>) -> Next {
+    pub(super) fn handle_timeout(&mut self, env: &Env<'_>) -> Next {
         match self.state {
             State::Sleeping if env.cx.now < self.caller.deadline => self.begin(env),
             State::Sleeping | State::Validating { .. } | State::Attempting(_) => {

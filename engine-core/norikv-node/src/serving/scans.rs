@@ -363,10 +363,10 @@ impl Scans {
                 read,
                 ..
             } => {
-                if let Ok(page) = &mut result {
-                    if let [scanned] = page.cursor[..] {
-                        page.cursor = cursor_of_all_groups(cx, replicas, scanned);
-                    }
+                if let Ok(page) = &mut result
+                    && let [scanned] = page.cursor[..]
+                {
+                    page.cursor = cursor_of_all_groups(cx, replicas, scanned);
                 }
                 if let Some(read) = read {
                     return ScanEffect::Page(ReadPage {

@@ -101,7 +101,7 @@ impl Read {
         self.respond(page, resume, continuity)
     }
 
-    pub(super) fn handle_pin_failure(&mut self, env: &mut Env<'_>, failure: Failure) -> Next {
+    pub(super) fn handle_pin_failure(&mut self, env: &Env<'_>, failure: Failure) -> Next {
         let call = self.call.as_mut().expect("a cut has no pages");
         let is_gone = matches!(failure.kind, ErrorKind::SnapshotLost | ErrorKind::NoLeader);
         match call.resume {

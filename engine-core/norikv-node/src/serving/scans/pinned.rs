@@ -152,7 +152,7 @@ impl ScatterGather {
             }
             Err(failure) if cx.now >= self.deadline => return Progress::Done(Err(failure)),
             Err(failure) if failure.kind == ErrorKind::Corrupt => {
-                self.pin_search().corruption = Some(failure)
+                self.pin_search().corruption = Some(failure);
             }
             Ok(_) | Err(_) => {}
         }
