@@ -46,7 +46,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     });
     archived.await?;
 
-    // Point-in-time reads of several keys or a prefix. `get_many` is cheaper, but not atomic.
+    // Linearizable reads of several keys show one point in time. These two do so on older clusters too.
     let found = client.get_atomic(&["account/bob", "archive/bob"]).await?;
     assert!(found[0].is_none() && found[1].is_some());
     println!("{} accounts", client.snapshot(b"account/").await?.len());

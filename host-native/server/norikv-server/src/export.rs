@@ -11,7 +11,6 @@ use norikv_client::{Client, Consistency, Error, Item};
 use norikv_types::ErrorKind;
 use tokio::time::timeout;
 
-use crate::backup::Snapshot;
 use crate::destination::Destination;
 use crate::output::Progress;
 use crate::pacing::SnapshotPages;
@@ -27,28 +26,26 @@ pub(crate) struct Export<'a> {
     /// Whether a value may be written without an expiry time that the format cannot hold.
     pub(crate) may_omit_expiries: bool,
     pub(crate) consistency: Consistency,
-    /// Whether to gather a snapshot if the cluster is too old to serve one.
+    /// Whether to write nothing if the cluster is too old to serve a snapshot.
     pub(crate) requires_snapshot: bool,
 }
 
-/// The progress of an export. Its keys are the records that were written or gathered.
+/// The progress of an export. Its keys are the records that were written.
 pub(crate) trait ExportProgress: Progress {
     /// The export starts again on a new snapshot.
     fn lost_snapshot(&self);
-
-    /// The records have been gathered, and are written next.
-    fn gathered(&self);
 }
 
 impl Export<'_> {
     /// Writes every record of one snapshot to `out`. If the snapshot is lost, a file starts again.
-    /// Returns the number of values whose expiry the format cannot hold.
+    /// Returns the number of values whose expiry the format cannot hold, or `None` if it lacks the
+    /// snapshot that it requires.
     pub(crate) async fn run(
         &self,
         client: &Client,
         out: &mut Destination,
         progress: &impl ExportProgress,
-    ) -> Result<u64> {
+    ) -> Result<Option<u64>> {
         let mut restarts = 0;
         loop {
             let error = match self.run_once(client, out, progress).await {
@@ -73,14 +70,12 @@ impl Export<'_> {
         client: &Client,
         out: &mut impl Write,
         progress: &impl ExportProgress,
-    ) -> Result<u64> {
+    ) -> Result<Option<u64>> {
         let count = |records| progress.keys(records);
         let mut pages = SnapshotPages::new(client, self.prefix, self.consistency);
         let mut items = pages.next().await?;
         if self.requires_snapshot && !pages.scan.is_snapshot() {
-            let mut snapshot = Snapshot::gather(client, self.prefix, progress).await?;
-            progress.gathered();
-            return self.write(snapshot.records()?, out, count).await;
+            return Ok(None);
         }
         let mut omitted_expiries = 0;
         loop {
@@ -101,7 +96,7 @@ impl Export<'_> {
                 }
             }
             if is_last {
-                return Ok(omitted_expiries);
+                return Ok(Some(omitted_expiries));
             }
             let page;
             (page, pages) = next.await?;
@@ -111,7 +106,7 @@ impl Export<'_> {
 
     /// Writes `records`, which have the prefix, and reports their number to `progress`. Returns the
     /// number of values whose expiry the format cannot hold.
-    async fn write(
+    pub(crate) async fn write(
         &self,
         records: impl Iterator<Item = Result<Record>>,
         out: &mut impl Write,

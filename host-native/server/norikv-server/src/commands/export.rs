@@ -13,7 +13,7 @@ use signal_hook::low_level::emulate_default_handler;
 
 use self::namespaces::Outcome;
 use super::signals::FatalSignals;
-use crate::backup::Store;
+use crate::backup::{Snapshot, Store};
 use crate::cli::{ExportArgs, FileFormat};
 use crate::destination::{Destination, INCOMPLETE};
 use crate::export::{Export, ExportProgress};
@@ -69,7 +69,16 @@ pub(super) async fn run(client: &Client, args: ExportArgs) -> Result<ExitCode> {
                 .salvage(client, &mut out, |count| bar.inc(count), warn)
                 .await;
         }
-        export.run(client, &mut out, &Spinner(&bar)).await
+        if let Some(omitted_expiries) = export.run(client, &mut out, &Spinner(&bar)).await? {
+            return Ok(omitted_expiries);
+        }
+        // Below cluster version 7, a snapshot is gathered as a backup is.
+        let mut snapshot = Snapshot::gather(client, export.prefix, &Spinner(&bar)).await?;
+        bar.reset();
+        let records = snapshot.records()?;
+        export
+            .write(records, &mut out, |count| bar.inc(count))
+            .await
     };
     let exported = async {
         let omitted_expiries = exported.await?;
@@ -140,10 +149,6 @@ impl ExportProgress for Spinner<'_> {
         self.0.reset();
         let reason = "the cluster no longer has the export's snapshot; restarting the export";
         self.0.suspend(|| output::note(reason));
-    }
-
-    fn gathered(&self) {
-        self.0.reset();
     }
 }
 
