@@ -73,7 +73,7 @@ use crate::response::{WorkResult, unexpected_response};
 use crate::serving::calls::ReadCall;
 use crate::serving::requests::{Action, Client, PendingRequest};
 use crate::serving::scans::ReadPage;
-use crate::wire::{Seal, Step, Taken, Work};
+use crate::wire::{Seal, Step, Taken, Target, Work};
 
 /// The consistent reads that this node runs for its clients, and the pauses that it runs for all nodes.
 #[derive(Debug, Default)]
@@ -113,8 +113,8 @@ impl Reads {
             deadline,
         };
         let mut read = match call {
-            ReadCall::Scan(scan) => Read::of_scan(env.cx, caller, scan),
-            ReadCall::Cut => Read::of_cut(env.cx, caller),
+            ReadCall::Scan(scan) => Read::new(env.cx, caller, Some(scan)),
+            ReadCall::Cut => Read::new(env.cx, caller, None),
             ReadCall::Lease(lease) => {
                 leases::handle_call(env, caller.tenant(), lease);
                 let (now, response) = (env.cx.now, Ok(Response::Absent));
@@ -170,7 +170,7 @@ impl Reads {
             (Client::Read(id), Work::PausedAttempt(pause), result) => {
                 let result = match result {
                     Ok(WorkResult::Taken(taken)) => Ok(taken),
-                    // Whatever stood in its way, the read tries again without a pause.
+                    // After a conflict or a failure, the read retries without a pause.
                     Ok(_) | Err(_) => Err(Obstacle::Changed),
                 };
                 self.handle_attempt(env, id, pause.target.tenant, result);
@@ -207,15 +207,12 @@ impl Reads {
             self.validation = Some((id, env.cx.now + VALIDATION_DELAY_MAX));
         }
         for (target, limit, requests) in self.pauses.begin_window(env.cx, env.requests) {
-            let requester = Requester::Pauses(requests);
-            let attempt = Attempt::new(
-                env.cx,
-                self.snapshot_id(env.cx),
+            self.begin_attempt(
+                env,
                 target,
                 Mode::Paused(limit),
-                requester,
+                Requester::Pauses(requests),
             );
-            self.begin_round(env, attempt);
         }
         self.rounds.len() > round_count
     }
@@ -306,14 +303,7 @@ impl Reads {
             }
             Next::Validate(check) => self.unvalidated.push((id, check)),
             Next::Attempt(target, mode) => {
-                let attempt = Attempt::new(
-                    env.cx,
-                    self.snapshot_id(env.cx),
-                    target,
-                    mode,
-                    Requester::Read(id),
-                );
-                self.begin_round(env, attempt);
+                self.begin_attempt(env, target, mode, Requester::Read(id));
             }
             Next::Pause(pause, deadline) => {
                 let (group, work) = (pause.group(), Work::PausedAttempt(Box::new(pause)));
@@ -339,6 +329,17 @@ impl Reads {
                 (env.cx).hand_over((request, CallKind::Scan, read.started), result, read.memory);
             }
         }
+    }
+
+    fn begin_attempt(
+        &mut self,
+        env: &mut Env<'_>,
+        target: Target,
+        mode: Mode,
+        requester: Requester,
+    ) {
+        let id = self.snapshot_id(env.cx);
+        self.begin_round(env, Attempt::new(env.cx, id, target, mode, requester));
     }
 
     fn begin_round(&mut self, env: &mut Env<'_>, attempt: Attempt) {

@@ -104,9 +104,7 @@ impl Planner {
         let since = |node: &NodeId| (*node, before.get(node).copied().unwrap_or(now));
         self.gone = gone.map(since).collect();
         let nodes = map.nodes().iter().copied();
-        self.silent = nodes
-            .filter(|node| liveness.is_down(*node) || liveness.is_silent(*node))
-            .collect();
+        self.silent = nodes.filter(|node| !liveness.may_respond(*node)).collect();
         self.silent.remove(&own);
         let is_unfit = |node: &NodeId| {
             let is_down = self.gone.contains_key(node) || self.silent.contains(node);

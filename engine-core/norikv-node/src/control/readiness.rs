@@ -198,7 +198,7 @@ pub(crate) fn is_map_stale(
     let Some(holders) = map.get().map(|map| map.replicas(GroupId::MAP)) else {
         return false;
     };
-    let is_absent = |node: NodeId| liveness.is_down(node) || liveness.is_silent(node);
+    let is_absent = |node: NodeId| !liveness.may_respond(node);
     let absent_count = holders.iter().filter(|node| is_absent(**node)).count();
     let is_leader_absent = || match replicas.get(GroupId::MAP) {
         Some(replica) => replica.leader().is_none_or(is_absent),

@@ -243,6 +243,11 @@ impl Liveness {
         self.heard.get(&node).is_some_and(PeerLiveness::is_silent)
     }
 
+    /// Whether a peer is neither disconnected nor silent.
+    pub(crate) fn may_respond(&self, node: NodeId) -> bool {
+        !self.is_down(node) && !self.is_silent(node)
+    }
+
     /// The peers that are disconnected or silent. One may come twice.
     pub(crate) fn absent(&self) -> impl Iterator<Item = NodeId> {
         let silent = self.heard.iter().filter(|(_, peer)| peer.is_silent());
@@ -258,7 +263,7 @@ impl Liveness {
             self.nodes_in(&[MemberState::Faulty, MemberState::Left])
                 .contains(&node)
         };
-        node == cx.config.id || !(self.is_down(node) || self.is_silent(node) || is_gone())
+        node == cx.config.id || self.may_respond(node) && !is_gone()
     }
 
     /// Wakes the groups that depend on a lost `node`, whose last message came at `heard`: those that
@@ -271,8 +276,7 @@ impl Liveness {
         node: NodeId,
         heard: Mono,
     ) {
-        let is_lost =
-            |voter: &&NodeId| **voter == node || self.is_down(**voter) || self.is_silent(**voter);
+        let is_lost = |voter: &&NodeId| **voter == node || !self.may_respond(**voter);
         let lacks_majority = |members: &raft::Configuration| {
             members.voters().iter().filter(is_lost).count() * 2 >= members.voters().len()
         };

@@ -10,6 +10,8 @@ use norikv_protocol::{Bounds, Listing};
 use norikv_types::{GroupId, LogIndex, Version, WallMs};
 use serde::{Deserialize, Serialize};
 
+use crate::group_map::position_of;
+
 /// A look at the positions, locks and recent changes of some groups. It reads no value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Inspection {
@@ -149,7 +151,7 @@ impl Eq for PinnedView {}
 
 /// The item of `group` in a list that ascends by `group_of`.
 pub(crate) fn find<T>(list: &[T], group: GroupId, group_of: impl Fn(&T) -> GroupId) -> Option<&T> {
-    list.get(list.binary_search_by_key(&group, group_of).ok()?)
+    list.get(position_of(list, group, group_of).ok()?)
 }
 
 #[test]

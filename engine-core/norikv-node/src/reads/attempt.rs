@@ -74,6 +74,15 @@ pub(super) enum Progress {
     Done(Result<Taken, Obstacle>),
 }
 
+impl Mode {
+    const fn pause_limit(self) -> Option<Duration> {
+        match self {
+            Self::Paused(limit) => Some(limit),
+            Self::Validated | Self::OneView => None,
+        }
+    }
+}
+
 impl Attempt {
     pub(super) fn new(
         cx: &Context,
@@ -96,11 +105,7 @@ impl Attempt {
 
     pub(super) fn begin_round(&self, env: &mut Env<'_>, id: RoundId, timeout: Duration) -> Round {
         // Other ranges wait for their pause, and after its limit this one has none left.
-        let timeout = if let Mode::Paused(limit) = self.mode {
-            limit
-        } else {
-            timeout
-        };
+        let timeout = self.mode.pause_limit().unwrap_or(timeout);
         let round = Round::begin(env, id, self.target.groups.clone(), timeout, |node| {
             self.step(node)
         });
@@ -136,31 +141,25 @@ impl Attempt {
 
     /// How long it has held writes back, now that it has ended.
     pub(super) fn paused_for(&self, now: Mono) -> Duration {
-        let Mode::Paused(limit) = self.mode else {
-            return Duration::ZERO;
-        };
         // The order to resume takes as long as the order to pause did.
         let resumed = if let Phase::Validating { began, .. } = self.phase {
             began
         } else {
             now
         };
-        resumed.since(self.began).min(limit)
+        resumed
+            .since(self.began)
+            .min(self.mode.pause_limit().unwrap_or_default())
     }
 
     fn step(&self, node: NodeId) -> Step {
         let (attempt, keys) = (self.id, || self.target.keys.clone());
         match &self.phase {
             Phase::Settling => {
-                let pause = |limit: Duration| Pause {
+                let pause = self.mode.pause_limit().map(|limit| Pause {
                     attempt,
                     limit_ms: u32::try_from(limit.as_millis()).unwrap_or(u32::MAX),
-                };
-                let pause = if let Mode::Paused(limit) = self.mode {
-                    Some(pause(limit))
-                } else {
-                    None
-                };
+                });
                 Step::Settle {
                     keys: keys(),
                     pause,

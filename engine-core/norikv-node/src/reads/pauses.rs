@@ -46,7 +46,7 @@ impl Pauses {
     pub(super) fn queue(&mut self, requests: &mut Requests, id: PendingId) -> Action {
         let pause = request_of(requests, id).expect("no other work asks for a pause");
         if self.turn_of(&pause.target) >= requests.table()[id].deadline {
-            // Its read had better hope for a quiet moment.
+            // The pause would begin too late, so the read retries without one.
             return Action::Finish(Ok(WorkResult::Conflict));
         }
         requests.wait_in(id, Stage::Cutting);

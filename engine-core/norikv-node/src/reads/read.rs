@@ -132,32 +132,26 @@ impl Caller {
 }
 
 impl Read {
-    pub(super) fn of_cut(cx: &Context, caller: Caller) -> Self {
+    /// A read of a scan's page, or a cut if there is no `call`.
+    pub(super) fn new(cx: &Context, caller: Caller, call: Option<Box<SnapshotScan>>) -> Self {
+        let groups = match &call {
+            Some(call) if call.keys.is_empty() => groups_of_prefix(cx, &call.scan.prefix),
+            Some(call) => groups_of_keys(cx, &call.keys),
+            None => cx.data_groups().collect(),
+        };
         Self {
             caller,
             started: cx.now,
             timer: caller.deadline,
             memory: None,
-            call: None,
-            groups: cx.data_groups().collect(),
+            call,
+            groups,
             state: State::Sleeping,
             absent_keys: 0,
             sleeps: 0,
             single_views: 0,
             round_trip: None,
             obstacle: None,
-        }
-    }
-
-    pub(super) fn of_scan(cx: &Context, caller: Caller, call: Box<SnapshotScan>) -> Self {
-        let mut groups = groups_of_keys(cx, &call.keys);
-        if groups.is_empty() {
-            groups = groups_of_prefix(cx, &call.scan.prefix);
-        }
-        Self {
-            call: Some(call),
-            groups,
-            ..Self::of_cut(cx, caller)
         }
     }
 

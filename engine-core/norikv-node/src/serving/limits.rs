@@ -83,7 +83,7 @@ pub(crate) fn check(
             check_scan(cx, &read.scan)?;
             read.keys.iter().try_for_each(|key| check_key(cx, key))?;
         }
-                Call::Watch(watch) => {
+        Call::Watch(watch) => {
             check_limit(watch.limit)?;
             check_cursor(cx, &watch.cursor)?;
         }

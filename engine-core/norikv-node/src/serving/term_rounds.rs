@@ -196,8 +196,7 @@ impl TermRounds {
         debug_assert!(groups.is_sorted());
         // Leaving a peer out is safe, since it still counts towards the size of a majority.
         peers.retain(|&node| {
-            let may_respond = !liveness.is_down(node) && !liveness.is_silent(node);
-            node != cx.config.id && may_respond && bootstrap.accepts(node)
+            node != cx.config.id && liveness.may_respond(node) && bootstrap.accepts(node)
         });
         for &node in &peers {
             cx.frames

@@ -1,4 +1,4 @@
-//! Answers the queries of [consistent reads](crate::reads).
+//! Serves the queries of [consistent reads](crate::reads).
 //!
 //! **Invariant: a check that passes has seen every lock of its view, and every event up to that view.**
 

@@ -222,7 +222,7 @@ impl NodeMetrics {
             )?,
             pinned_bytes: gauge(
                 "norikv_read_pinned_bytes",
-                "The most disk space that one of those snapshots keeps from being freed.",
+                "The most disk space that one pinned snapshot keeps from being freed.",
             )?,
             pins_evicted: counter(
                 "norikv_read_pins_evicted",

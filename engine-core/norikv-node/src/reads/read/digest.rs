@@ -18,7 +18,7 @@ pub(super) fn extend(mut page: FirstPage, scan: &Scan, items: &[Item]) -> FirstP
     for item in items {
         page.item_count = page.item_count.saturating_add(1);
         page.digest = xxh3_64_with_seed(&item.key, page.digest);
-        // A folder has the version of any one of its keys.
+        // A common prefix has the version of any one of its keys.
         if scan.listing.folder(&scan.prefix, &item.key).is_none() {
             page.digest = xxh3_64_with_seed(&item.version.index.0.to_le_bytes(), page.digest);
         }

@@ -359,8 +359,11 @@ pub(super) fn response_charge(
         | Work::Count { .. }
         | Work::Cut(_)
         | Work::Turn(_)
-        | Work::Branches | Work::ListUnlocked(_) | Work::Visit(_) | Work::PausedAttempt(_)
+        | Work::Branches
         // And these never come from the host.
+        | Work::ListUnlocked(_)
+        | Work::Visit(_)
+        | Work::PausedAttempt(_)
         | Work::Scan { .. }
         | Work::List { .. }
         | Work::ScanGroups(_)

@@ -102,7 +102,7 @@ impl RangePauses {
 
 /// How long a pause may hold `work` back, if that renews a short lock. Over slow links a whole pause would cost its
 /// holder the lock, whereas the read only has to try again.
-pub(super) fn patience_of(work: &Work) -> Option<Duration> {
+pub(super) fn hold_timeout(work: &Work) -> Option<Duration> {
     let Operation::Put {
         expect: Expect::Version(_),
         ttl_ms: Some(ttl_ms),
@@ -111,11 +111,11 @@ pub(super) fn patience_of(work: &Work) -> Option<Duration> {
     else {
         return None;
     };
-    let patience = Duration::from_millis(ttl_ms / 8).max(PATIENCE_MIN);
-    (patience < PATIENCE_MAX).then_some(patience)
+    let timeout = Duration::from_millis(ttl_ms / 8).max(HOLD_TIMEOUT_MIN);
+    (timeout < HOLD_TIMEOUT_MAX).then_some(timeout)
 }
 
 /// Pauses within one data centre are shorter, so that no stream of such writes can starve a read there.
-const PATIENCE_MIN: Duration = Duration::from_millis(250);
+const HOLD_TIMEOUT_MIN: Duration = Duration::from_millis(250);
 /// No pause is longer.
-const PATIENCE_MAX: Duration = Duration::from_secs(5);
+const HOLD_TIMEOUT_MAX: Duration = Duration::from_secs(5);

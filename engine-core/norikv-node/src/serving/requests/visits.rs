@@ -47,7 +47,7 @@ pub(super) struct Arrival {
     /// The time of each of those for a `Settle`. Later timers do not delay it.
     timers_until: Vec<(GroupId, WallMs)>,
     /// Until then a `Pin` waits for its followers.
-    patience: Mono,
+    followers_deadline: Mono,
     has_ticked: bool,
 }
 
@@ -63,24 +63,25 @@ impl Requests {
         if node == cx.config.id {
             return self.arrive(cx, replicas, id);
         }
-        let is_reachable = |node: NodeId| !liveness.is_down(node) && !liveness.is_silent(node);
         let is_relayed = matches!(self.table[id].client, Client::Peer { .. });
         let is_suspect = self
             .unresponsive
             .get(&node)
             .is_some_and(|until| cx.now < *until);
-        let direct = if is_reachable(node) {
+        let direct = if liveness.may_respond(node) {
             Action::Forward(node)
         } else {
             Action::UNREACHED
         };
-        if is_relayed || is_reachable(node) && !is_suspect {
+        if is_relayed || liveness.may_respond(node) && !is_suspect {
             return direct;
         }
         // If only the link is cut, the node may still lead, and gossip reports it as alive.
         let alive = liveness.nodes_in(&[MemberState::Alive]);
         let is_relay = |relay: &NodeId| {
-            alive.contains(&node) && ![node, cx.config.id].contains(relay) && is_reachable(*relay)
+            alive.contains(&node)
+                && ![node, cx.config.id].contains(relay)
+                && liveness.may_respond(*relay)
         };
         let relays = Vec::from_iter(alive.iter().copied().filter(is_relay));
         // A relay may be cut off too, so each round tries another.
@@ -162,7 +163,7 @@ impl Requests {
                 };
                 if has_reached {
                     groups.push(group);
-                } else if cx.now < arrival.patience && !lags() {
+                } else if cx.now < arrival.followers_deadline && !lags() {
                     awaited = awaited.or(Some((group, position.index)));
                 }
             }
@@ -170,9 +171,9 @@ impl Requests {
             groups.dedup();
         }
         if let Some((group, index)) = awaited {
-            let patience = arrival.patience;
-            if cx.now < patience {
-                self.table.set_timer(patience, id);
+            let deadline = arrival.followers_deadline;
+            if cx.now < deadline {
+                self.table.set_timer(deadline, id);
             }
             return self.await_index(replicas, id, group, index);
         }
@@ -290,7 +291,7 @@ impl Requests {
             terms,
             led,
             timers_until,
-            patience: if is_pin {
+            followers_deadline: if is_pin {
                 cx.now + FOLLOWER_WAIT_MAX
             } else {
                 cx.now

@@ -23,10 +23,10 @@ impl Scans {
     ) -> PendingRequest {
         let mut old = self.by_id.remove(&id).expect("it has not ended");
         requests.release(cx, old.memory);
-        // Under a new id, it ignores the results that are still on their way.
         if let Basis::Pinned(search) = &mut old.basis {
             search.restart();
         }
+        // Under a new id, it ignores the results that are still on their way.
         let scan = self.insert(
             old.client,
             (old.query, old.basis),

@@ -55,7 +55,7 @@ impl PinSearch {
     fn candidates(&self, cx: &Context, routes: Routes<'_>, group: GroupId) -> Vec<NodeId> {
         let plan = routes.map.plan_of(cx, group);
         let rank = |node: NodeId| {
-            let is_absent = routes.liveness.is_down(node) || routes.liveness.is_silent(node);
+            let is_absent = !routes.liveness.may_respond(node);
             (is_absent && node != cx.config.id, !plan.contains(&node))
         };
         let mut nodes = routes.map.nodes().to_vec();

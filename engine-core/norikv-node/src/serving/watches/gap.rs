@@ -18,7 +18,6 @@ use alloc::format;
 use norikv_protocol::Failure;
 use norikv_types::{ErrorKind, GroupId, LogIndex, NodeId};
 
-use super::streams::is_reachable;
 use crate::base::context::Context;
 use crate::membership::liveness::Liveness;
 use crate::membership::map::MapCopy;
@@ -61,7 +60,7 @@ impl Gap {
         let mut candidates = members.iter().chain(peers.map.plan_of(cx, self.group));
         let next = *candidates.find(|node| {
             **node != cx.config.id
-                && is_reachable(peers.liveness, **node)
+                && peers.liveness.may_respond(**node)
                 && !self.asked.contains(node)
         })?;
         self.asked.insert(next);

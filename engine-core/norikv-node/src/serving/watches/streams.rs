@@ -169,7 +169,7 @@ impl Streams {
             remote.heard_in_pull = changes.id.number;
             remote.failures = 0;
             // A follower learns of a commit up to a heartbeat later than its leader.
-            if is_reachable(liveness, batch.leader) && !replicas.contains(group) {
+            if liveness.may_respond(batch.leader) && !replicas.contains(group) {
                 replicas.note_leader(group, Some(batch.leader));
                 if batch.leader != from {
                     remote.source = Source::None { retry_at: now };
@@ -383,7 +383,7 @@ fn choose_source(
     group: GroupId,
     failures: usize,
 ) -> Source {
-    let is_usable = |node: &NodeId| *node != cx.config.id && is_reachable(liveness, *node);
+    let is_usable = |node: &NodeId| *node != cx.config.id && liveness.may_respond(*node);
     let pick = |nodes: &[NodeId], attempt: usize| {
         let usable = Vec::from_iter(nodes.iter().copied().filter(is_usable));
         Some(usable[attempt.checked_rem(usable.len())?])
@@ -400,10 +400,6 @@ fn choose_source(
             },
             Source::Node,
         )
-}
-
-pub(super) fn is_reachable(liveness: &Liveness, node: NodeId) -> bool {
-    !liveness.is_down(node) && !liveness.is_silent(node)
 }
 
 const BUFFERED_BYTES_MAX: Threshold<usize> = Threshold::new("node_stream_buffer_bytes", 8 << 20);

@@ -39,8 +39,8 @@ impl Requests {
         if verdict == pause::Verdict::Propose {
             verdict = self.range_pauses.check(group, id, &pending.work);
             if verdict == pause::Verdict::Held {
-                resume_at = range_pause::patience_of(&pending.work)
-                    .map(|patience| pending.started + patience);
+                resume_at = range_pause::hold_timeout(&pending.work)
+                    .map(|timeout| pending.started + timeout);
             }
         }
         match verdict {

@@ -300,7 +300,7 @@ impl Invariants {
 }
 
 impl Span<'_> {
-    /// A folder has the version of any one of its keys, so a later snapshot confirms only its name.
+    /// A common prefix has the version of any one of its keys, so a later snapshot confirms only its name.
     fn is_unpinned_folder(&self, item: &Item) -> bool {
         let scan = &self.request.scan;
         scan.listing.folder(&scan.prefix, &item.key).is_some()
