@@ -139,7 +139,7 @@ const KINDS: [&str; 3] = ["read", "write", "other"];
 const INTERNAL: usize = 0;
 const OK: usize = ERRORS.len();
 const CANCELLED: usize = OK + 1;
-const ERRORS: [ErrorKind; 19] = [
+const ERRORS: [ErrorKind; 20] = [
     ErrorKind::Internal,
     ErrorKind::NotFound,
     ErrorKind::PreconditionFailed,
@@ -159,4 +159,19 @@ const ERRORS: [ErrorKind; 19] = [
     ErrorKind::IdempotencyExpired,
     ErrorKind::Unauthenticated,
     ErrorKind::Forbidden,
+    ErrorKind::SnapshotLost,
 ];
+
+#[test]
+fn lost_snapshot_is_not_counted_as_an_internal_error() {
+    let responses = Responses::register(&Meter::new()).unwrap();
+    responses
+        .begin(ClientProtocol::Http, RequestKind::Read)
+        .end(Some(ErrorKind::SnapshotLost));
+    let registered = (responses.0.iter()).filter(|series| series.counter.get().is_some());
+    let read_errors = registered.filter_map(|series| {
+        let [_, (_, kind), (_, code)] = series.labels;
+        (kind == "read" && code != "ok").then_some(code)
+    });
+    assert_eq!(Vec::from_iter(read_errors), ["snapshot_lost"]);
+}
