@@ -78,14 +78,12 @@ impl ReadQueue {
         }
     }
 
-    /// Whether reads wait for a round that has not begun. The next round waits until the last one
-    /// is confirmed (or for the next heartbeat), so that it confirms more reads.
+    /// Whether reads wait for a round that has not begun. It need not wait for earlier rounds: over a
+    /// slow link, a heartbeat is nearly always in flight.
     pub(super) fn wants_round(&self) -> bool {
-        self.confirmed == self.round
-            && self
-                .waiting
-                .back()
-                .is_some_and(|last| last.round > self.round)
+        self.waiting
+            .back()
+            .is_some_and(|last| last.round > self.round)
     }
 
     pub(super) fn has_remote_reads(&self) -> bool {

@@ -5,7 +5,10 @@ fn a_read_waits_for_a_round_that_begins_after_it() {
     let mut reads = ReadQueue::default();
     assert_eq!(reads.begin(), 1);
     reads.push(ReadOrigin::Local(ReadId(7)), LogIndex(3));
-    assert!(!reads.wants_round(), "one is under way");
+    assert!(
+        reads.wants_round(),
+        "it does not wait for the one under way"
+    );
     assert!(reads.confirm(1));
     assert_eq!(reads.ready(), None);
     assert!(reads.wants_round());
