@@ -60,7 +60,7 @@ fn describe(item: Item) -> FrameItem {
         Item::LostEntries(_) => Notice("lost entries"),
         Item::Space(_) | Item::Size(_) => Notice("space"),
         Item::Disk(_) | Item::Behind(_) => Notice("disk report"),
-        Item::AskTerms(_) => Notice("ask for terms"),
+        Item::AskTerms(_) | Item::AskGroupTerms(..) => Notice("ask for terms"),
         Item::Blocked { .. } => Notice("blocked"),
         Item::Pull(_) | Item::Changes(_) => Notice("changes"),
         Item::Repair(_) => Snapshot("repair"),

@@ -438,8 +438,8 @@ impl Node {
 
     fn advance_rounds(&mut self) -> bool {
         let (cx, replicas, requests) = (&mut self.cx, &mut self.replicas, &mut self.requests);
-        (self.term_rounds).advance(cx, replicas, &self.bootstrap, &self.liveness, requests)
-            || self.in_reads(Reads::advance)
+        let peers = (&self.bootstrap, &self.liveness, &self.map);
+        self.term_rounds.advance(cx, replicas, peers, requests) || self.in_reads(Reads::advance)
     }
 
     fn coordinate<T>(&mut self, step: impl FnOnce(&mut Coordinator, &mut Env<'_>) -> T) -> T {

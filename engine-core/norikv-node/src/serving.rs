@@ -13,7 +13,7 @@
 //! | `lock_queue` | the commands that wait at a leader for a lock to end |
 //! | `admission` | queues or rejects requests under overload |
 //! | `requests` | routing, forwarding, deadlines and responses of pending requests |
-//! | `term_rounds` | confirms the leaders of all local replicas with one frame to each peer |
+//! | `term_rounds` | gets read indexes for local replicas in one round trip |
 //! | `scans` | reads the groups node by node, and merges their pages into one |
 //! | `expiry` | proposes the entries that announce expired values |
 //! | `watches` | calls that wait for changes of keys, and the streams that bring them from other nodes |

@@ -66,7 +66,7 @@ pub(crate) struct Envelope {
     pub(crate) to: NodeId,
 }
 
-/// One message in a frame. Every peer reads all of these; a new one needs a new cluster version.
+/// One message in a frame. A new one needs a new cluster version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Item {
     /// From one replica to another.
@@ -153,6 +153,8 @@ pub(crate) enum Item {
     Committed(Committed),
     /// Whether the sender's storage is behind with flushes or compactions.
     Behind(bool),
+    /// An `AskTerms` for these groups only, which ascend. It needs cluster version 7.
+    AskGroupTerms(TermRound, Vec<GroupId>),
 }
 
 /// Names a round in which a node asks for its peers' terms.
@@ -588,6 +590,24 @@ impl Work {
         )
     }
 
+    /// Whether it is a read that a follower can serve once it has applied a read index.
+    pub(crate) fn is_read_of_any_replica(&self) -> bool {
+        if let Self::Namespace(read) = self {
+            // A poll's lookup finds its own way, and the leader must not act on another replica's state.
+            return read.role != ReadRole::Poll && read.lookup.client_read().is_some();
+        }
+        matches!(
+            self,
+            Self::Get { .. }
+                | Self::GetGroup { .. }
+                | Self::Scan { .. }
+                | Self::List { .. }
+                | Self::Count { .. }
+                | Self::ScanShards { .. }
+                | Self::ListUnlocked(_)
+        )
+    }
+
     /// The same read in a form that any replica serves itself; `None` if only the leader can. A follower read is
     /// linearizable too.
     pub(crate) fn for_any_replica(&self) -> Option<Self> {
@@ -608,10 +628,7 @@ impl Work {
                 scan.consistency = Consistency::Follower;
                 Some(work)
             }
-            // A poll's lookup finds its own way, and the leader must not act on another replica's state.
-            Self::Namespace(read)
-                if read.role != ReadRole::Poll && read.lookup.client_read().is_some() =>
-            {
+            Self::Namespace(read) if self.is_read_of_any_replica() => {
                 // A poll can check only whether its own replica is current.
                 if read.consistency != Consistency::StaleOk || read.role == ReadRole::Internal {
                     read.consistency = Consistency::Follower;

@@ -30,3 +30,5 @@ pub const NAMESPACE_PROVENANCE: u16 = 7;
 pub const RETAINED_KEYS: u16 = 7;
 /// Nodes validate reads of many keys, pin snapshots and pause ranges of keys. Cuts use the same rounds.
 pub const SNAPSHOT_READS: u16 = 7;
+/// A node asks its peers for the terms of only those groups that its reads need.
+pub const GROUP_TERMS: u16 = 7;

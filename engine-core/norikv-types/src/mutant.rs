@@ -525,6 +525,8 @@ mutants! {
     LostPinReadsLiveData: "norikv-node", Cluster, "reads the live store when a pin is gone";
     /// A node that is cut off, or only behind, then lists old values.
     ScanWithoutRound: "norikv-node", Cluster, "scans the local replicas without confirming their leaders";
+    /// The report may be older than the read, which then misses an acknowledged write.
+    ReportCountsInLaterRound: "norikv-node", Cluster, "confirms a read with a report that was sent for an earlier term round";
     /// The log is then replayed over the state that it has already changed.
     SealedWithoutRecords: "norikv-node", Cluster, "flushes a memtable without the records of its groups";
     /// The receiver then applies entries again that the snapshot already has.

@@ -269,6 +269,15 @@ pub(crate) fn scans_without_round() -> bool {
     breaks(Mutant::ScanWithoutRound)
 }
 
+/// The round in which a report to round `number` counts.
+pub(crate) fn round_of_report(number: u64, newest: u64) -> u64 {
+    if breaks(Mutant::ReportCountsInLaterRound) {
+        newest
+    } else {
+        number
+    }
+}
+
 /// Starts a request although its gate is closed.
 pub(crate) fn admits_everything() -> bool {
     breaks(Mutant::AdmitsEverything)

@@ -271,6 +271,7 @@ impl Bootstrap {
             | Item::Host { .. }
             | Item::Size(_)
             | Item::AskTerms(_)
+            | Item::AskGroupTerms(..)
             | Item::Terms(..)
             | Item::Blocked { .. }
             | Item::Pull(_)

@@ -144,6 +144,7 @@ impl MapCopy {
             | Item::Host { .. }
             | Item::Size(_)
             | Item::AskTerms(_)
+            | Item::AskGroupTerms(..)
             | Item::Terms(..)
             | Item::Blocked { .. }
             | Item::Pull(_)

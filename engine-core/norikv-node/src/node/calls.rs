@@ -104,12 +104,12 @@ impl Node {
         // The request stays pending throughout the loop, since each arm that may end it returns.
         loop {
             let (cx, replicas, requests) = (&mut self.cx, &mut self.replicas, &mut self.requests);
-            let (liveness, map) = (&mut self.liveness, &self.map);
+            let (liveness, map, rounds) = (&mut self.liveness, &self.map, &mut self.term_rounds);
             action = match action {
                 Action::Dispatch if !requests.pass_gate(cx, &self.bootstrap, map, id) => {
                     Action::RetryLater
                 }
-                Action::Dispatch => requests.dispatch(cx, replicas, liveness, id),
+                Action::Dispatch => requests.dispatch(cx, replicas, (liveness, rounds), id),
                 Action::Resume => requests.resume(id),
                 Action::Retry => requests.retry(id),
                 Action::RetryLater => requests.retry_later(cx, id),
@@ -125,7 +125,7 @@ impl Node {
                     .changes
                     .advance(cx, replicas, liveness, map, requests, id)
                     .unwrap_or(Action::Wait),
-                Action::JoinRound => self.term_rounds.join(id),
+                Action::JoinRound => rounds.join(requests, id),
                 Action::Cut => self.cuts.begin(cx, requests, id),
                 Action::Pause => self.in_reads(|reads, env| reads.queue_pause(env, id)),
                 Action::Coordinate => {

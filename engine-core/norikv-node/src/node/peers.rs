@@ -10,7 +10,7 @@ use crate::disk::space;
 use crate::io::Output;
 use crate::membership::lifecycle;
 use crate::serving::requests::Action;
-use crate::serving::term_rounds;
+use crate::serving::term_rounds::send_report;
 use crate::wire::{Item, Reply, Request};
 
 impl Node {
@@ -78,8 +78,8 @@ impl Node {
     }
 
     fn handle_item(&mut self, from: NodeId, item: Item) {
-        let (cx, replicas) = (&mut self.cx, &mut self.replicas);
-        let version = self.map.version();
+        let (cx, replicas, rounds) = (&mut self.cx, &mut self.replicas, &mut self.term_rounds);
+        let (requests, version) = (&mut self.requests, self.map.version());
         // A founder may lead before the next report of a clock comes.
         if cx.is_undecided() && !matches!(item, Item::Clock { .. }) {
             return (self.bootstrap).handle_item_while_undecided(cx, version, from, item);
@@ -89,7 +89,7 @@ impl Node {
             Item::Raft { group, message } => self.handle_raft_message(from, group, message),
             Item::Request(request) => self.handle_request(from, request),
             Item::Reply(reply) => self.handle_reply(from, reply),
-            Item::Blocked { boot, token } => self.requests.handle_blocked(cx, boot, token),
+            Item::Blocked { boot, token } => requests.handle_blocked(cx, boot, token),
             Item::Chunk(chunk) => self.snapshots.handle_chunk(cx, from, chunk),
             Item::Fetch(it) => self.snapshots.handle_fetch(cx, replicas, from, &it),
             Item::Alive { boot } => self.liveness.handle_alive(cx, replicas, from, boot),
@@ -120,13 +120,11 @@ impl Node {
             Item::Space(report) => space::handle_report(cx, replicas, from, report),
             Item::LostEntries(lost) => lifecycle::handle_lost_entries(cx, replicas, lost),
             Item::Disk(report) => self.liveness.handle_disk_report(cx.now, from, report),
-            Item::Behind(it) => self
-                .requests
-                .storage_load()
-                .handle_behind(cx, &self.map, from, it),
+            Item::Behind(it) => (requests.storage_load()).handle_behind(cx, &self.map, from, it),
             Item::Size(size) => space::handle_size(cx, size),
-            Item::AskTerms(id) => term_rounds::send_report(cx, replicas, from, id),
-            Item::Terms(id, terms) => self.term_rounds.handle_report(from, id, terms),
+            Item::AskTerms(id) => send_report(cx, replicas, (from, id), None),
+            Item::AskGroupTerms(id, groups) => send_report(cx, replicas, (from, id), Some(groups)),
+            Item::Terms(id, terms) => rounds.handle_report(cx, requests, (from, id), terms),
             Item::Pull(pull) => self.watches.handle_pull(cx, replicas, from, pull),
             Item::Changes(changes) => {
                 (self.watches).handle_changes(cx.now, replicas, &self.liveness, from, changes);

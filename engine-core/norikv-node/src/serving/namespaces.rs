@@ -122,7 +122,8 @@ impl Namespaces {
         let name = request.name;
         let request = match request.action {
             namespace::Action::Read(read) => {
-                // A long read is served by the nearest replica, so that its values cross no link.
+                // A long read stays at the nearest replica even without a term round, so that its values
+                // cross no link.
                 let consistency = if read.is_point() {
                     Consistency::Linearizable
                 } else {

@@ -6,6 +6,7 @@
 //! ```text
 //!                   ┌─ write ──► Proposed ──► Appended ── its index is applied ──────► Finish
 //!                   ├─ read ───► AwaitsReadIndex ──► AwaitsApply ──► Reading ────────► Finish
+//!                   ├─ read at a follower ──► Confirming ──────────► Reading ────────► Finish
 //! New ── Dispatch ──┼─ leader is elsewhere ──► Forwarded ── reply ───────────────────► Finish
 //!          ▲        ├─ another module runs it: Preparing, Committing, Cutting, … ────► Finish
 //!          │        └─ not now: AwaitsAdmission, Parked, Queued or Paused ───────┐
@@ -199,11 +200,15 @@ impl Requests {
         None
     }
 
-    /// Makes a transaction, a cut or a renewal wait for the module that runs it.
+    /// Makes a transaction, a cut, a renewal or a read wait for the module that runs it.
     pub(crate) fn wait_in(&mut self, id: PendingId, stage: Stage) {
         assert!(matches!(
             stage,
-            Stage::Preparing(_) | Stage::Committing(_) | Stage::Cutting | Stage::Batched
+            Stage::Preparing(_)
+                | Stage::Committing(_)
+                | Stage::Cutting
+                | Stage::Batched
+                | Stage::Confirming(_)
         ));
         self.table.set_stage(id, stage);
     }
@@ -424,6 +429,7 @@ impl Requests {
             | Stage::Proposed
             | Stage::Appended(_)
             | Stage::AwaitsReadIndex
+            | Stage::Confirming(_)
             | Stage::AwaitsApply(_)
             | Stage::Reading
             | Stage::Gathering
@@ -451,7 +457,7 @@ impl Requests {
     /// Removes a request. Returns `None` if it has ended already, or is a read that must run again.
     pub(crate) fn finish(
         &mut self,
-        cx: &Context,
+        cx: &mut Context,
         replicas: &mut LocalReplicas,
         liveness: &Liveness,
         id: PendingId,
@@ -483,10 +489,8 @@ impl Requests {
                 replica.reads.remove(&(index, id));
             }
         }
-        if let (Ok(WorkResult::Client(Response::Namespace(response))), Client::Host(..)) =
-            (&result, pending.client)
-        {
-            self.revisions.note(&pending.work, response);
+        if let Ok(WorkResult::Client(Response::Namespace(response))) = &result {
+            self.revisions.note_response(cx, pending, response);
         }
         let stage = pending.stage;
         let pending = self.table.remove(id)?;

@@ -10,10 +10,14 @@ use crate::base::context::Context;
 use crate::replicas::{LocalReplica, LocalReplicas};
 use crate::wire::ReplicaTerm;
 
-/// The terms of the replicas that lead, or that would acknowledge a heartbeat of their leader.
-pub(crate) fn local_terms(cx: &Context, replicas: &LocalReplicas) -> Vec<ReplicaTerm> {
-    let mut terms = Vec::with_capacity(replicas.iter().size_hint().0);
-    for replica in replicas.iter() {
+/// The terms of those replicas of `groups` that lead, or that would acknowledge a heartbeat of their leader.
+pub(crate) fn local_terms(
+    cx: &Context,
+    replicas: &LocalReplicas,
+    groups: &[GroupId],
+) -> Vec<ReplicaTerm> {
+    let mut terms = Vec::with_capacity(groups.len());
+    for replica in groups.iter().filter_map(|group| replicas.get(*group)) {
         // Ask Raft itself: the replica's cached role and term lag until it is drained.
         let raft = &replica.raft;
         // A replica that has lost state may have forgotten a vote in a later term.

@@ -46,6 +46,7 @@ pub(crate) struct Cluster {
     pub(crate) blocked: BTreeSet<RequestId>,
     boots: u64,
     pub(crate) duplicate_ppm: u32,
+    pub(crate) delay_min: Duration,
     pub(crate) delay_max: Duration,
     /// The tasks that the snapshot workers got.
     pub(crate) snapshot_tasks: Vec<(NodeId, SnapshotTask)>,
@@ -143,6 +144,7 @@ impl Cluster {
             blocked: BTreeSet::new(),
             boots: 0,
             duplicate_ppm: 0,
+            delay_min: Duration::from_micros(200),
             delay_max: Duration::from_millis(3),
             snapshot_tasks: Vec::new(),
             frames: BTreeMap::new(),
@@ -536,8 +538,7 @@ impl Cluster {
     }
 
     fn delay(&mut self) -> Duration {
-        self.prng
-            .duration(Duration::from_micros(200), self.delay_max)
+        self.prng.duration(self.delay_min, self.delay_max)
     }
 
     fn send(&mut self, from: NodeId, to: NodeId, class: TrafficClass, bytes: Bytes) {

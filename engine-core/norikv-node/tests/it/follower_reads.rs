@@ -39,7 +39,7 @@ fn follower_read_sees_every_acknowledged_write() {
 }
 
 #[test]
-fn follower_read_is_served_from_the_local_replica() {
+fn follower_and_linearizable_reads_are_served_from_the_local_replica() {
     let mut cluster = Cluster::new(3, 1);
     cluster.until_ready();
     cluster.put(NodeId(1), "hello", "v");
@@ -53,7 +53,7 @@ fn follower_read_is_served_from_the_local_replica() {
     cluster.get(at, "hello", Consistency::Follower);
     assert_eq!(lookups(&cluster), (before.0, before.1 + 1));
     cluster.get(at, "hello", Consistency::Linearizable);
-    assert_eq!(lookups(&cluster), (before.0 + 1, before.1 + 1));
+    assert_eq!(lookups(&cluster), (before.0, before.1 + 2));
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn a_read_whose_leader_dies_is_answered_under_the_next_one() {
 }
 
 #[test]
-fn a_group_that_sleeps_is_woken_by_a_read_at_a_follower() {
+fn follower_reads_a_quiesced_group_without_waiting() {
     let mut cluster = Cluster::with(3, 2, |config| {
         config.raft.quiesce_after = Some(Duration::from_millis(300));
     });

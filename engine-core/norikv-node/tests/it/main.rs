@@ -49,6 +49,7 @@ mod recover;
 mod restarts;
 mod room;
 mod rot;
+mod round_trips;
 mod scan_then_watch;
 mod scans;
 mod shards;

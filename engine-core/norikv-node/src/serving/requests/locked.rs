@@ -5,6 +5,7 @@
 //!
 //! ```text
 //! Reading ── a lock blocks it ──► AwaitsApply(the next entry) ──► Reading, again
+//!                     └─ at a follower ──► the leader
 //! ```
 //!
 //! **Invariant: a read that must be fresh waits for the locks that its first lookup has met.** Only
@@ -23,6 +24,7 @@ use norikv_protocol::{Consistency, Holder};
 
 use super::pending::Stage;
 use super::{Action, Requests};
+use crate::base::context::Context;
 use crate::base::ids::PendingId;
 #[cfg(feature = "mutants")]
 use crate::base::mutants;
@@ -33,6 +35,7 @@ impl Requests {
     /// Continues if a lookup's result is valid despite these `holders`, which are ascending by group.
     pub(super) fn wait_for_locks(
         &mut self,
+        cx: &Context,
         replicas: &mut LocalReplicas,
         id: PendingId,
         holders: &[Holder],
@@ -71,6 +74,13 @@ impl Requests {
         let Some(replica) = replicas.get_mut(holder.group) else {
             return Break(Action::Retry);
         };
+        // A follower may hear of the release only with the next heartbeat.
+        if pending.work.is_read_of_any_replica()
+            && consistency != Some(Consistency::Follower)
+            && let Some(leader) = replica.leader().filter(|leader| *leader != cx.config.id)
+        {
+            return Break(Action::Forward(leader));
+        }
         // Any entry after the lookup may be the one that releases the lock.
         let next_index = holder.read_at.next();
         if replica.applied.index >= next_index {

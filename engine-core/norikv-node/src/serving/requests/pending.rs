@@ -212,6 +212,7 @@ impl PendingRequest {
             | Stage::Parked
             | Stage::Backoff
             | Stage::AwaitsReadIndex
+            | Stage::Confirming(_)
             | Stage::AwaitsApply(_)
             | Stage::Reading
             | Stage::Gathering
@@ -305,11 +306,13 @@ pub(crate) enum Stage {
     Appended(Version),
     /// Waits for the local Raft to confirm a read index.
     AwaitsReadIndex,
+    /// Waits for the term round with this number, and then for its read indexes to be applied.
+    Confirming(u64),
     /// Waits until this index is applied.
     AwaitsApply(LogIndex),
     /// Being looked up in the storage, or waiting as a watch.
     Reading,
-    /// A scan of several groups waits for their pages, or for a term round.
+    /// A scan of several groups waits for their pages.
     Gathering,
     /// A poll waits for its lookup, or for a change of its namespace.
     Polling,

@@ -135,10 +135,7 @@ impl Requests {
                 self.table.set_stage(id, Stage::Gathering);
                 return Action::Scatter;
             }
-            Work::ConfirmGroups(_) => {
-                self.table.set_stage(id, Stage::Gathering);
-                return Action::JoinRound;
-            }
+            Work::ConfirmGroups(_) => return Action::JoinRound,
             Work::Confirm(_) => return Action::Finish(Ok(WorkResult::Confirmed)),
             Work::Visit(_) => return self.read_visit(cx, replicas, id),
             Work::ListUnlocked(scan) => Query::List {
@@ -327,7 +324,7 @@ impl Requests {
         if let Ok(QueryResult { holders, .. }) = &result
             && !holders.is_empty()
         {
-            if let Break(action) = self.wait_for_locks(replicas, id, holders) {
+            if let Break(action) = self.wait_for_locks(cx, replicas, id, holders) {
                 return Some(action);
             }
             if matches!(self.table[id].work, Work::ListUnlocked(_)) {

@@ -9,11 +9,14 @@ use alloc::collections::BTreeMap;
 
 use norikv_protocol::namespace::{self, Name, Revision};
 use norikv_protocol::{Consistency, Response};
+use norikv_types::Version;
 
-use super::{Action, Requests};
+use super::{Action, Client, PendingRequest, Requests, Stage};
+use crate::TrafficClass;
+use crate::base::context::Context;
 use crate::base::ids::PendingId;
 use crate::response::WorkResult;
-use crate::wire::Work;
+use crate::wire::{Committed, Item, Work};
 
 /// The highest revision of each namespace that the host has been given.
 #[derive(Debug, Default)]
@@ -24,7 +27,26 @@ impl ReportedRevisions {
         self.0.get(name).copied().unwrap_or(0)
     }
 
-    pub(super) fn note(&mut self, work: &Work, response: &namespace::Response) {
+    /// Notes a response that is about to leave.
+    pub(super) fn note_response(
+        &mut self,
+        cx: &mut Context,
+        request: &PendingRequest,
+        response: &namespace::Response,
+    ) {
+        if let Client::Host(..) = request.client {
+            self.note(&request.work, response);
+        } else if let (Client::Peer { node, .. }, Stage::Appended(Version { term, index })) =
+            (request.client, request.stage)
+        {
+            // The peer can then apply the write as it responds, so its client's next read needs no round.
+            let group = request.group;
+            let committed = Item::Committed(Committed { group, term, index });
+            cx.frames.push(node, TrafficClass::Forward, &committed);
+        }
+    }
+
+    fn note(&mut self, work: &Work, response: &namespace::Response) {
         // Names that do not exist have revision 0, and so take no memory.
         let Some(name) = work.namespace().filter(|_| response.revision > 0) else {
             return;

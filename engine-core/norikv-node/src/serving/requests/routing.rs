@@ -1,13 +1,14 @@
 //! Serves a request at the local replica, or picks the node to which it is forwarded.
 //!
-//! | the local replica | a stale read | a follower read | anything else |
-//! |---|---|---|---|
-//! | leads | is looked up | gets a read index | is served here |
-//! | knows the leader | is looked up | gets a read index | is forwarded |
-//! | knows no leader | is looked up | is parked | is parked |
-//! | lags | is looked up; a feed's poll is forwarded | is forwarded | is forwarded |
-//! | is catching up | finds a replica | as above | as above |
-//! | does not exist | finds a replica | finds a replica | finds a replica |
+//! | the local replica | a stale read | a follower read | a linearizable read | anything else |
+//! |---|---|---|---|---|
+//! | leads | is looked up | gets a read index | gets a read index | is served here |
+//! | knows the leader | is looked up | joins a term round | joins a term round | is forwarded |
+//! | is corrupt or divergent, is no voter, or has failed a round | is looked up | gets a read index | is forwarded | is forwarded |
+//! | knows no leader | is looked up | is parked | is parked | is parked |
+//! | lags | is looked up; a feed's poll is forwarded | is forwarded | is forwarded | is forwarded |
+//! | is catching up | finds a replica | as above | as above | as above |
+//! | does not exist | finds a replica | finds a replica | finds a replica | finds a replica |
 //!
 //! A leader's duty is never routed elsewhere. It waits while its replica is catching up.
 //!
@@ -39,6 +40,7 @@ use crate::membership::map::MapCopy;
 use crate::replicas::{LocalReplica, LocalReplicas};
 use crate::response::WorkResult;
 use crate::serving::admission::load;
+use crate::serving::term_rounds::TermRounds;
 use crate::wire::{ReadRole, Work};
 
 impl Requests {
@@ -46,7 +48,7 @@ impl Requests {
         &mut self,
         cx: &mut Context,
         replicas: &mut LocalReplicas,
-        liveness: &Liveness,
+        (liveness, rounds): (&Liveness, &TermRounds),
         id: PendingId,
     ) -> Action {
         let pending = &mut self.table[id];
@@ -133,6 +135,19 @@ impl Requests {
                     (_, Work::Namespace(read)) if read.role == ReadRole::Poll => !lags(),
                     _ => true,
                 });
+        let may_join_round = |leader| {
+            // A lease read costs one round trip at the leader too, and no wait for the applier here.
+            let has_lease = cx.config.raft.lease_reads
+                && pending.work.consistency() == Some(Consistency::Lease);
+            pending.work.is_read_of_any_replica()
+                && !has_lease
+                && liveness.may_respond(leader)
+                && rounds.may_confirm(cx, replicas, replica.id)
+                && !replicas.is_corrupt(replica.id)
+                // While replicas are known to differ, all clients read the leader's copy.
+                && !cx.divergent_groups.contains(&replica.id)
+                && !lags()
+        };
         match (local_consistency, replica.leader()) {
             (Some(Consistency::StaleOk), _) if replicas.is_catching_up(replica.id) => {
                 if is_leader_duty {
@@ -144,6 +159,11 @@ impl Requests {
             }
             (Some(Consistency::StaleOk), _) => Action::Read,
             _ if leads => self.serve_as_leader(cx, replicas, liveness, id, growth),
+            // At the leader's gate, so that a slow leader delays only the reads of its own groups.
+            (_, Some(leader)) if may_join_round(leader) => match self.admit(cx, id, leader) {
+                Continue(()) => Action::JoinRound,
+                Break(action) => action,
+            },
             (Some(Consistency::Follower), Some(_)) => match self.admit(cx, id, cx.config.id) {
                 Continue(()) => self.submit(cx, replicas, id),
                 Break(action) => action,

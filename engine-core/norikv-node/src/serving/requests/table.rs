@@ -80,9 +80,11 @@ impl PendingRequests {
     const fn index_of(&mut self, stage: Stage) -> Option<&mut BTreeSet<(GroupId, PendingId)>> {
         match stage {
             // Each leader has its own gate and its own permits, so a new leader concerns all these stages.
-            Stage::Parked | Stage::AwaitsAdmission | Stage::AwaitsPermit(_) => {
-                Some(&mut self.parked)
-            }
+            // A term round may wait for the old leader.
+            Stage::Parked
+            | Stage::AwaitsAdmission
+            | Stage::AwaitsPermit(_)
+            | Stage::Confirming(_) => Some(&mut self.parked),
             Stage::Forwarded { .. } => Some(&mut self.forwarded),
             Stage::Changing => Some(&mut self.changing),
             Stage::New
@@ -180,7 +182,7 @@ impl PendingRequests {
 
     pub(super) fn awaiting_admission(&self) -> impl Iterator<Item = PendingId> {
         let ids = self.parked.iter().map(|(_, id)| *id);
-        ids.filter(|id| self[*id].stage != Stage::Parked)
+        ids.filter(|id| !matches!(self[*id].stage, Stage::Parked | Stage::Confirming(_)))
     }
 
     /// Changes of a group under way here.

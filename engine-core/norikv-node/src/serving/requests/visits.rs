@@ -230,7 +230,7 @@ impl Requests {
                 let next = view.expect("it was inspected").applied.index.next();
                 return self.await_index(replicas, id, group, next);
             }
-            if let Break(action) = self.wait_for_locks(replicas, id, &holders) {
+            if let Break(action) = self.wait_for_locks(cx, replicas, id, &holders) {
                 return action;
             }
         }
@@ -268,8 +268,7 @@ impl Requests {
             }
             Step::Settle { .. } | Step::Validate { .. } => {}
         }
-        let mut terms = local_terms(cx, replicas);
-        terms.retain(|replica| visit.groups.binary_search(&replica.group).is_ok());
+        let terms = local_terms(cx, replicas, &visit.groups);
         let needed_index = |term: &ReplicaTerm| {
             let (commit_index, _) = term.lead.as_ref()?;
             // A paused range stops changing only once the earlier proposals are applied.
