@@ -247,9 +247,7 @@ fn first_map(
     let Ok(mut map) = first else {
         unreachable!("the router was made of the same");
     };
-    // A founder that is down must not keep the gate closed. If it returns with an older release, every member
-    // rejects it by this map, like an initial node that starts late.
-    map.version = cluster_version::MIN.max(bootstrap.initial_version(cx));
+    map.version = cluster_version::MIN.max(bootstrap.first_map_version(cx));
     if let Some(beginning) = config.beginning {
         map.begin_at(beginning.at.index);
     }

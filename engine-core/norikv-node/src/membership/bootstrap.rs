@@ -122,6 +122,19 @@ impl Bootstrap {
         versions.min().unwrap_or(0)
     }
 
+    /// The version of the first map. A founder that is down, or was replaced, does not lower it: other nodes may
+    /// have heard from it, and served by the [initial version](Self::initial_version). If it returns with an
+    /// older release, every member rejects it by this map, like an initial node that starts late.
+    pub(crate) fn first_map_version(&self, cx: &Context) -> u16 {
+        let counts = |node: &&NodeId| {
+            self.introduction_of(**node).is_some()
+                || (self.outdated(**node).is_some() && !is_latecomer(cx, **node))
+        };
+        let peers = cx.config.nodes.iter().filter(counts);
+        let versions = peers.map(|node| self.supported_version(cx, *node));
+        versions.fold(cx.config.version_max, u16::min)
+    }
+
     /// The rejection of `peer`, if its release is [too old for a rolling upgrade](Setting::Outdated).
     pub(crate) fn outdated(&self, peer: NodeId) -> Option<&Mismatch> {
         match self.peers.get(&peer)? {

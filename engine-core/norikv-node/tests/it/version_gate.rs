@@ -177,6 +177,19 @@ fn request_waits_for_the_first_map_of_restarted_nodes_although_a_founder_is_down
 }
 
 #[test]
+fn first_map_does_not_lower_the_version_by_which_the_founders_have_served() {
+    let mut cluster = Cluster::with_map(3, 1, |_| {});
+    cluster.run_for(Duration::from_millis(50));
+    let served = cluster.node(NodeId(1)).cluster_version();
+    assert!(served > MIN && cluster.node(NodeId(1)).map().is_none());
+    ALL.into_iter().for_each(|id| cluster.kill(id));
+    cluster.start(NodeId(1));
+    cluster.start(NodeId(2));
+    cluster.run_until(SOON, "map", |it| it.node(NodeId(1)).map().is_some());
+    assert_eq!(cluster.node(NodeId(1)).cluster_version(), served);
+}
+
+#[test]
 fn cluster_without_a_map_group_serves_after_a_restart_although_a_node_is_down() {
     let mut cluster = Cluster::new(3, 1);
     cluster.put(NodeId(1), "hello", "world");
