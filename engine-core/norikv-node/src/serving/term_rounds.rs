@@ -30,6 +30,7 @@ use core::time::Duration;
 
 use norikv_protocol::cluster_version;
 use norikv_types::{GroupId, Mono, NodeId, Version};
+use smallvec::SmallVec;
 
 use super::requests::{Action, Requests, Stage};
 use super::terms::{local_terms, read_index, stable_voters};
@@ -79,7 +80,7 @@ struct Applying {
     request: PendingId,
     round: u64,
     /// The leader's term and commit index, for each of its groups.
-    read_indexes: Vec<(GroupId, Version)>,
+    read_indexes: SmallVec<(GroupId, Version), 1>,
     deadline: Mono,
 }
 

@@ -1,4 +1,4 @@
-//! Reads that the nearest replica serves, at an index that it asked the leader for.
+//! Reads that the nearest replica serves, at an index that it has from the leader.
 
 use std::time::Duration;
 

@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use norikv_node::RequestId;
+use norikv_node::config::CLUSTER_VERSION_MAX;
+use norikv_protocol::cluster_version::MIN;
 use norikv_protocol::{Call, Consistency, Get, Response};
 use norikv_types::{GroupId, Mono, NodeId};
 
@@ -62,9 +64,10 @@ const GAPS: [Duration; 2] = [Duration::from_millis(61), Duration::from_millis(3)
 
 #[test]
 fn get_takes_one_round_trip_at_every_replica_beside_writes_of_its_key() {
-    for nodes in [3, 5] {
-        let replication = nodes.try_into().unwrap();
-        let mut cluster = distant(Cluster::with(nodes, 1, |it| it.replication = replication));
+    for (nodes, version) in [(3, MIN), (3, CLUSTER_VERSION_MAX), (5, CLUSTER_VERSION_MAX)] {
+        let mut cluster = distant(Cluster::with(nodes, 1, |config| {
+            (config.replication, config.version_max) = (nodes.try_into().unwrap(), version);
+        }));
         for (at, gap) in (1..=nodes)
             .map(NodeId)
             .flat_map(|at| GAPS.map(|gap| (at, gap)))
@@ -79,7 +82,9 @@ fn get_takes_one_round_trip_at_every_replica_beside_writes_of_its_key() {
 
 #[test]
 fn get_takes_one_round_trip_beside_reads_of_a_lost_group() {
-    let mut cluster = distant(Cluster::with(5, 2, |config| config.replication = 3));
+    let mut cluster = distant(Cluster::with(5, 2, |config| {
+        (config.replication, config.version_max) = (3, CLUSTER_VERSION_MAX);
+    }));
     let (leader, spared) = (cluster.leader(HELLO).unwrap(), voters(&cluster, HELLO));
     let killed = Vec::from_iter((1..=5).map(NodeId).filter(|node| !spared.contains(node)));
     let at = (0..8)

@@ -178,7 +178,7 @@ fn request_waits_for_the_first_map_of_restarted_nodes_although_a_founder_is_down
 
 #[test]
 fn first_map_does_not_lower_the_version_by_which_the_founders_have_served() {
-    let mut cluster = Cluster::with_map(3, 1, |_| {});
+    let mut cluster = Cluster::with_map(3, 1, |config| config.version_max = CLUSTER_VERSION_MAX);
     cluster.run_for(Duration::from_millis(50));
     let served = cluster.node(NodeId(1)).cluster_version();
     assert!(served > MIN && cluster.node(NodeId(1)).map().is_none());

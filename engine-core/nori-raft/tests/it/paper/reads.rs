@@ -50,17 +50,20 @@ fn one_round_confirms_every_read_that_came_before_it() {
     let mut bench = settled();
     let first = bench.read(1, ReadMode::Linearizable);
     assert_eq!(appends_to(&first, 2), [(1, 0, 2)]);
-    for number in 2..100 {
-        let outputs = bench.read(number, ReadMode::Linearizable);
-        assert_eq!(appends_to(&outputs, 2), [], "a round is under way");
+    for read in (2..99).map(ReadId) {
+        let mode = ReadMode::Linearizable;
+        (bench
+            .raft
+            .handle_input(bench.now, Input::Read { read, mode }))
+        .unwrap();
     }
-    let outputs = bench.receive(3, 1, accepted(2, 0, 0));
-    assert_eq!(ready(&outputs), [(1, 1)]);
+    let outputs = bench.read(99, ReadMode::Linearizable);
     assert_eq!(
         appends_to(&outputs, 2),
         [(1, 0, 3)],
-        "one round for the rest"
+        "one round for the rest, which does not wait for the first"
     );
+    assert_eq!(ready(&bench.receive(3, 1, accepted(2, 0, 0))), [(1, 1)]);
     assert_eq!(ready(&bench.receive(2, 1, accepted(3, 1, 1))).len(), 98);
 }
 
