@@ -62,6 +62,7 @@ use crate::ports::{
     QueryResult, ReadStorage, RepairRequest, RepairResponse, RepairStorage, SnapshotStorage,
     VerifyRequest, VerifyResponse,
 };
+use crate::state_machine::namespace::KnownCounts;
 use crate::state_machine::{
     Discards, GroupRecord, GroupState, KEY_BYTES_MAX, LockTable, RESPONSE_BYTES_MAX, Sessions,
     StateView as _, VALUE_BYTES_MAX, configuration_key, data_range, decode_configuration,
@@ -106,6 +107,7 @@ struct Inner {
     /// Held during each step of the index. Locked before the state of a group's index.
     sweep: Mutex<Option<Sweep>>,
     histories: Histories,
+    counts: KnownCounts,
     spare: Mutex<Spare>,
     /// The background work under way: a job, and perhaps a flush that has interrupted it.
     jobs: Mutex<Vec<Job>>,
@@ -254,6 +256,7 @@ impl LsmStorage {
                 had_unusable_group: AtomicBool::new(has_unusable_group),
                 checkpoints,
                 scrub,
+                counts: KnownCounts::default(),
                 pins: Pins::default(),
             }),
         })

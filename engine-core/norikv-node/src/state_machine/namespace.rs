@@ -27,6 +27,7 @@
 //! | `generations` | the keys as of a revision |
 //! | `versions`, `shortcuts` | their versions then, and the page of the history |
 //! | `range`, `txn` | reads of ranges, and transactions |
+//! | `counts` | spares the pages of a list from counting the rest |
 //! | `leases` | grants, renewals and the end of leases |
 //! | `sweep` | plans and applies the removal of history |
 //! | `lifecycle` | creates, loads and drops a namespace |
@@ -36,6 +37,7 @@
 //! | `salvage` | the records that a rescue needs |
 //! | `subject` | what a record is about, for an operator |
 
+mod counts;
 mod discard;
 mod generations;
 mod head;
@@ -65,6 +67,7 @@ use norikv_protocol::namespace::{
 };
 use norikv_types::{GroupId, LogIndex, Term, WallMs};
 
+pub(crate) use self::counts::KnownCounts;
 pub(crate) use self::discard::{LostNamespace, lost_namespaces};
 use self::head::{Head, State};
 use self::layout::Layout;

@@ -38,7 +38,7 @@ impl Inner {
                     (view, holders, Progress::default())
                 }
             };
-        let step = namespace::query(&view, group, query, &mut progress)?;
+        let step = namespace::query(&view, group, query, &self.counts, &mut progress)?;
         let step_records = progress.step_records;
         let response = match step {
             Poll::Ready(response) => response,
@@ -60,7 +60,7 @@ impl Inner {
         query: &NamespaceQuery,
     ) -> Option<QueryResult> {
         self.read_in_memory(group, Covered::Keys(&[]), |view| {
-            match namespace::query(view, group, query, &mut Progress::default())? {
+            match namespace::query(view, group, query, &self.counts, &mut Progress::default())? {
                 Poll::Ready(response) => Ok(response),
                 Poll::Pending => unreachable!("a point read never pauses"),
             }

@@ -12,6 +12,7 @@ use norikv_protocol::namespace::{
 };
 use norikv_types::{GroupId, Threshold, WallMs};
 
+use super::counts::{KnownCounts, List, is_page};
 use super::head::{Head, State, after};
 use super::layout::{Layout, Table};
 use super::range::{Extent, RangeProgress};
@@ -52,6 +53,7 @@ pub(crate) fn query<V: StateView>(
     view: &V,
     group: GroupId,
     query: &NamespaceQuery,
+    counts: &KnownCounts,
     progress: &mut Progress,
 ) -> Result<Poll<response::WorkResult>, PortError> {
     let record = match progress.group {
@@ -66,7 +68,27 @@ pub(crate) fn query<V: StateView>(
     let findings = match &query.lookup {
         Lookup::Client(name, read) => {
             let mut namespace = load(name, no_changes)?;
-            let result = match namespace.step(read, progress) {
+            let mut list = None;
+            if let Read::Range { range, .. } = read
+                && is_page(range)
+            {
+                let list = list.insert(List {
+                    group,
+                    discards: discards_of(view, group)?.done,
+                    name: name.clone(),
+                    id: namespace.head.id,
+                    revision: range.revision.unwrap_or_else(|| namespace.revision()),
+                    end: range.keys.end(),
+                });
+                if progress.group.is_none() {
+                    progress.range.known = counts.find(list, range.keys.start());
+                }
+            }
+            let result = namespace.step(read, progress);
+            if let (Some(list), Ok(Reply::Page(page))) = (list, &result) {
+                counts.note(list, page);
+            }
+            let result = match result {
                 Ok(Reply::Status(mut status)) => {
                     status.applied = record.applied;
                     Ok(Reply::Status(status))
@@ -122,9 +144,7 @@ fn first_outdated<V: StateView>(
     view: &V,
     group: GroupId,
 ) -> Result<Option<(Name, u64)>, PortError> {
-    let key = discards_key(group);
-    let discards = view.get(&key)?.map(|stored| decode_discards(&key, &stored));
-    let discards = discards.transpose()?.unwrap_or_default();
+    let discards = discards_of(view, group)?;
     let last_rebuild = discards.done / Discards::REBUILD_STEP;
     Ok(all_heads(view, group)?
         .into_iter()
@@ -137,6 +157,12 @@ fn first_outdated<V: StateView>(
             };
             (head.upgraded.is_none() || head.is_before_rebuild(rebuild)).then_some((name, rebuild))
         }))
+}
+
+fn discards_of<V: StateView>(view: &V, group: GroupId) -> Result<Discards, PortError> {
+    let key = discards_key(group);
+    let discards = view.get(&key)?.map(|stored| decode_discards(&key, &stored));
+    Ok(discards.transpose()?.unwrap_or_default())
 }
 
 /// The namespaces of a group, ascending.

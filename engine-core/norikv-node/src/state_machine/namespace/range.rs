@@ -9,10 +9,11 @@ use core::ops::ControlFlow::{Break, Continue};
 
 use bytes::Bytes;
 use norikv_protocol::namespace::{
-    KeyValue, Position, Range, RangePage, Rejection, SortTarget, limits,
+    KeyRange, KeyValue, Position, Range, RangePage, Rejection, SortTarget, limits,
 };
 
 use super::Namespace;
+use super::counts::KnownCount;
 use super::generations::Bookmark;
 use super::records::item_bytes;
 use super::store::{Abort, Direction};
@@ -34,6 +35,8 @@ pub(super) enum Extent {
 pub(super) struct RangeProgress {
     page: RangePage,
     bookmark: Bookmark,
+    /// With this, a scan starts at its key, subtracts those before the range, and ends with the page.
+    pub(super) known: Option<KnownCount>,
     /// The items of all pages, in a scan.
     selected: u64,
     /// The size of the selected items, or of the candidates.
@@ -94,12 +97,31 @@ impl<V: StateView> Namespace<'_, V> {
         let RangeProgress {
             page,
             bookmark,
+            known,
             selected,
             bytes,
             ..
         } = progress;
-        let keys = (&range.keys, page.revision, direction);
+        let widened = known.as_ref().map(|known| match range.keys.end() {
+            Some(end) => KeyRange::Between(known.from.clone(), end),
+            None => KeyRange::From(known.from.clone()),
+        });
+        let keys = (
+            widened.as_ref().unwrap_or(&range.keys),
+            page.revision,
+            direction,
+        );
         self.visit_keys(keys, bookmark, |generation| {
+            if let Some(known) = known {
+                if generation.key < range.keys.start() {
+                    known.count = known.count.saturating_sub(1);
+                    return Ok(Continue(()));
+                }
+                if *selected == limit {
+                    (page.has_more, page.count) = (true, known.count.max(page.count + 1));
+                    return Ok(Break(()));
+                }
+            }
             // Past the limit, the version of a key matters only if a filter may leave it out.
             page.has_more |= !range.count_only && *selected == limit && !range.has_filters();
             if range.count_only || page.has_more {

@@ -33,6 +33,7 @@ struct Fixture {
     /// The format of its next entries.
     rules: Rules,
     reads: Rc<Reads>,
+    counts: KnownCounts,
 }
 
 /// The records that were looked up or visited.
@@ -100,6 +101,7 @@ impl Fixture {
             stored: MapView::default(),
             record: GroupRecord::default(),
             rules,
+            counts: KnownCounts::default(),
             reads: Rc::new(Reads {
                 head: layout.head(),
                 changes: layout.table(Table::Changes),
@@ -185,7 +187,7 @@ impl Fixture {
         };
         let mut progress = Progress::default();
         loop {
-            let step = query(self, GROUP, &wanted, &mut progress)?;
+            let step = query(self, GROUP, &wanted, &self.counts, &mut progress)?;
             after_step();
             match step {
                 Poll::Pending => {}

@@ -63,6 +63,49 @@ fn count_of_100_000_keys_reads_no_value() {
     assert_eq!(fixture.take_reads().1, 500);
 }
 
+/// A node may serve every page of a list, or only some.
+#[test]
+fn paged_list_counts_its_keys_once() {
+    const KEYS: u64 = 20_000;
+    for stride in [100, 300] {
+        let mut fixture = Fixture::new(Settings::default());
+        fixture.fill(0..KEYS, &VALUE, 0);
+        let (revision, mut records) = (fixture.revision(), 0);
+        for start in (0..KEYS).step_by(stride) {
+            let mut range = Range::new(KeyRange::From(key(start)));
+            (range.revision, range.limit, range.keys_only) = (Some(revision), Some(100), true);
+            fixture.take_reads();
+            let page = fixture.try_page(range).unwrap();
+            records += fixture.take_reads().0;
+            assert_eq!((page.count, page.items.len()), (KEYS - start, 100));
+            assert_eq!(
+                (&page.items[0].key, page.has_more),
+                (&key(start), start < KEYS - 100)
+            );
+            // Later revisions change nothing about this one.
+            fixture.must(txn(&[delete(KeyRange::Key(key(start + 150)))]));
+        }
+        assert!(records < 3 * KEYS, "{records}");
+    }
+}
+
+#[test]
+fn count_of_one_list_is_not_used_for_another() {
+    let mut fixture = Fixture::new(Settings::default());
+    fixture.fill(0..100, &VALUE, 0);
+    let count = |fixture: &Fixture, start, end| {
+        let mut range = Range::new(KeyRange::Between(key(start), key(end)));
+        range.limit = Some(10);
+        fixture.try_page(range).unwrap().count
+    };
+    assert_eq!(count(&fixture, 0, 100), 100);
+    assert_eq!(count(&fixture, 10, 50), 40, "another end");
+    assert_eq!(count(&fixture, 5, 100), 95, "an earlier start");
+    assert_eq!(count(&fixture, 120, 100), 0, "a start after the end");
+    fixture.must(txn(&[delete(KeyRange::Key(key(99)))]));
+    assert_eq!(count(&fixture, 10, 100), 89, "another revision");
+}
+
 fn read_at(fixture: &Fixture, revision: Revision, is_descending: bool) -> (Vec<KeyValue>, u64) {
     let mut range = Range::new(KeyRange::ALL);
     (range.revision, range.sort.is_descending) = (Some(revision), is_descending);
