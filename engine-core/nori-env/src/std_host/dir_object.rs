@@ -134,7 +134,7 @@ impl BlockObject for DirObject {
         let mut synced = self.with_file(|file| {
             self.slot.set_dirty(false);
             file.sync_data()?;
-            is_named = self.dir.names(self.id, file)?;
+            is_named = self.slot.is_named(file)?;
             Ok(())
         });
         if !is_named && self.dir.notice_loss(self.id, &self.slot) {

@@ -261,11 +261,6 @@ impl Dir {
         self.is_shared.load(Ordering::Relaxed)
     }
 
-    /// Whether the name `id` leads to `file`.
-    pub(super) fn names(&self, id: ObjectId, file: &File) -> io::Result<bool> {
-        Ok(os::Identity::of(file)?.is_at(&self.file(id)))
-    }
-
     /// The file in `slot` has lost its name `id`. If another program did that, the store is gone.
     /// Returns whether it is.
     pub(super) fn notice_loss(&self, id: ObjectId, slot: &Slot) -> bool {
@@ -498,7 +493,8 @@ const GEOMETRY: Geometry = Geometry {
 
 /// The number of zero bytes per write. The page cache keeps the bytes of one write in one folio,
 /// and ext4 examines every block of a folio when a few of its bytes are written. A small append
-/// costs 1.2 µs after writes of 1 MiB, and 0.3 µs after writes of this size.
+/// costs 1.2 µs after writes of 1 MiB, and 0.3 µs after writes of this size. Smaller folios gain
+/// nothing more, and slow down large appends: with 4 KiB, a synced append of 400 kB takes 30 % longer.
 const ZERO_CHUNK_BYTES: u64 = 16 << 10;
 
 #[cfg(test)]

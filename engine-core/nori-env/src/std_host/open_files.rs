@@ -38,6 +38,8 @@ pub(super) struct Slot {
     pub serial: u64,
     path: PathBuf,
     writable: bool,
+    /// The file's identity when [`is_named`](Self::is_named) last read it.
+    identity: Mutex<Option<Identity>>,
     /// Every use holds the read lock, so the file is never closed during one.
     state: RwLock<State>,
     /// Used since the hand last passed.
@@ -79,6 +81,7 @@ impl OpenFiles {
             serial: SERIAL.fetch_add(1, Ordering::Relaxed),
             path,
             writable,
+            identity: Mutex::new(None),
             state: RwLock::new(State::Open(file)),
             used: AtomicBool::new(false),
             dirty: AtomicBool::new(false),
@@ -203,6 +206,15 @@ impl Slot {
         self.dirty.store(dirty, Ordering::SeqCst);
     }
 
+    /// Whether the slot's path still leads to its open `file`. Every sync checks this, so it takes
+    /// one system call while nothing has changed.
+    pub(super) fn is_named(&self, file: &File) -> io::Result<bool> {
+        let is_at_path = |identity: &Identity| identity.is_at(&self.path);
+        let mut known = self.identity.lock();
+        // A mismatch is no proof yet: some file systems renumber a file while it is open.
+        Ok(known.as_ref().is_some_and(is_at_path) || is_at_path(known.insert(Identity::of(file)?)))
+    }
+
     /// Closes the file if that is safe; returns whether it did. Never waits for the lock.
     fn close(&self) -> bool {
         let Some(mut state) = self.state.try_write() else {
@@ -227,3 +239,6 @@ impl Slot {
 const LIMIT_DIVISOR: usize = 4;
 /// The lowest bound that is derived from the process's limit.
 const FILES_MIN: usize = 8;
+
+#[cfg(test)]
+mod tests;
