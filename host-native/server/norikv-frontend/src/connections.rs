@@ -12,6 +12,7 @@
 //! connection.
 
 mod authority;
+mod corked;
 mod framing;
 mod host;
 mod http;

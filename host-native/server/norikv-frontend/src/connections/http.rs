@@ -20,6 +20,7 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::either::Either;
 
 use super::authority::AuthorityRepair;
+use super::corked::Corked;
 use super::framing::Framing;
 use super::lingering::Unread;
 use super::overflow::Excess;
@@ -91,8 +92,8 @@ impl HttpConnection {
             self.respond(request, &arrival)
         });
         let server = settings::server(self.limits);
-        let mut connection =
-            pin!(server.serve_connection(TokioIo::new(AuthorityRepair::new(stream)), service));
+        let stream = Corked::new(AuthorityRepair::new(stream));
+        let mut connection = pin!(server.serve_connection(TokioIo::new(stream.handle()), service));
         let mut idle_timer = pin!(sleep(self.limits.first_request));
         let mut closing = pin!(self.closing());
         let certificate = self.connection.certificate.get();
@@ -103,7 +104,7 @@ impl HttpConnection {
         loop {
             tokio::select! {
                 // An error affects only this client, which sees it too, so it is not logged.
-                _ended = connection.as_mut() => return,
+                () = stream.drive(connection.as_mut()) => return,
                 () = &mut idle_timer => {
                     idle_timer.as_mut().reset(Instant::now() + self.limits.idle);
                     let now = requests.load(Ordering::Relaxed);
