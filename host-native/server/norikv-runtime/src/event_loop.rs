@@ -103,10 +103,15 @@ impl EventLoop {
     /// control only queues the calls beyond its windows.
     async fn turn(&mut self, alarm: &mut Alarm<'_>) -> Turn {
         let deadline = self.node.poll_timeout();
+        let was_idle = self.inbox.is_empty();
         let mut first = self.wait(alarm, deadline).await;
         // Read before the sockets, so that a pause of this thread cannot come between the two.
         let is_due = deadline.is_some_and(|deadline| deadline <= self.clock.now());
-        Self::gather(&self.inbox).await;
+        // A lone message has just woken the loop, so the sockets' tasks have run, and nothing else has arrived.
+        let is_lone = was_idle && first.is_some() && self.inbox.is_empty();
+        if is_due || !is_lone {
+            Self::gather(&self.inbox).await;
+        }
         let inputs = usize::from(first.is_some()) + self.inbox.len();
         for _ in 0..inputs {
             let message = first.take().or_else(|| self.inbox.try_recv().ok());
