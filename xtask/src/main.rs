@@ -114,7 +114,7 @@ enum Command {
     },
     /// Compare namespaces with etcd, and plot the results in the target directory.
     BenchEtcd {
-        /// Only these of `speed`, `watchers`, `idle` and `large`.
+        /// Only these of `speed`, `distance`, `breadth`, `watchers`, `idle` and `large`.
         parts: Vec<String>,
         /// The norikv binary. By default a release is built.
         #[arg(long)]

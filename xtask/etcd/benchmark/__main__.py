@@ -5,10 +5,10 @@ import signal
 import sys
 from pathlib import Path
 
-from . import idle, large, speed, watchers
+from . import breadth, distance, idle, large, speed, watchers
 from .systems import Programs
 
-PARTS = ["speed", "watchers", "idle", "large"]
+PARTS = ["speed", "distance", "breadth", "watchers", "idle", "large"]
 
 
 def main() -> None:
@@ -25,6 +25,10 @@ def main() -> None:
     parts = arguments.parts or PARTS
     if "speed" in parts:
         speed.run(programs, arguments.plot)
+    if "distance" in parts:
+        distance.run(programs)
+    if "breadth" in parts:
+        breadth.run(programs)
     if "watchers" in parts:
         watchers.run(programs)
     if "idle" in parts:

@@ -1,5 +1,6 @@
 """A gRPC client, for the workloads that etcd's `benchmark` lacks."""
 
+import time
 from collections.abc import Iterable, Iterator
 from queue import SimpleQueue
 from typing import Any
@@ -71,6 +72,30 @@ class Client:
         finally:
             requests.put(None)
             responses.cancel()
+
+    def time_events(self, key: bytes, puts: int) -> list[float]:
+        """Puts a watched `key` repeatedly. Returns the seconds from each put's start to its event."""
+        requests: SimpleQueue[bytes | None] = SimpleQueue()
+        requests.put(rpc.WatchRequest(create_request={"key": key}).SerializeToString())
+        open_stream = self.channel.stream_stream("/etcdserverpb.Watch/Watch")
+        responses = open_stream(iter(requests.get, None), timeout=120)
+        send = self.channel.unary_unary("/etcdserverpb.KV/Put")
+        request, times = rpc.PutRequest(key=key).SerializeToString(), []
+        try:
+            # The first response confirms the watcher.
+            next(responses)
+            for _ in range(puts):
+                began = time.perf_counter()
+                put = send.future(request, timeout=120)
+                response = next(responses)
+                times.append(time.perf_counter() - began)
+                put.result()
+                if len(rpc.WatchResponse.FromString(response).events) != 1:
+                    raise RuntimeError("a response does not have the put's event")
+        finally:
+            requests.put(None)
+            responses.cancel()
+        return times
 
     def list_prefix(self, prefix: bytes, page_keys: int = 0) -> Iterator[Any]:
         """Reads all pages at the revision of the first, as Kubernetes does. 0 means one page."""

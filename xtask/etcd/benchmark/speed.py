@@ -18,6 +18,7 @@ from .systems import Programs, System, etcd_cluster, norikv_cluster
 ROUNDS = 5
 LISTED_KEYS = 10_000
 LISTS = 6
+EVENTS = 600
 
 
 @dataclass(frozen=True)
@@ -30,7 +31,7 @@ class Workload:
 
 
 def workloads(programs: Programs) -> list[Workload]:
-    rate, median_ms = partial(tool_rate, programs), partial(tool_median_ms, programs)
+    rate = partial(tool_rate, programs)
     puts = "--key-size=64 --val-size=256 --key-space-size=100000"
     commands = {"put": puts, "txn-put": puts, "range": "key --consistency=l"}
     sizes = [(1, 1, 2_100), (16, 6, 12_000), (256, 12, 30_000)]
@@ -45,11 +46,10 @@ def workloads(programs: Programs) -> list[Workload]:
     ]
     watch = "watch --clients=10 --conns=6 --streams=10 --watch-per-stream=100"
     watch += " --put-total=1000 --put-rate=1000000"
-    latency = "watch-latency --clients=6 --conns=6 --total=600 --put-rate=300"
     return [
         *requests,
         Workload("`watch`, 1,000 watchers", partial(rate, watch), 1_000_000),
-        Workload("`watch-latency`, p50", partial(median_ms, latency), 600, is_rate=False),
+        Workload("put until its event, p50", event_ms, EVENTS, is_rate=False),
         Workload("list, whole", partial(list_ms, 0), LISTS, is_rate=False),
         Workload("list, pages of 500", partial(list_ms, 500), LISTS, is_rate=False),
     ]
@@ -81,8 +81,13 @@ def request_rate(
     )
 
 
-def tool_median_ms(programs: Programs, arguments: str, system: System) -> float:
-    return float(re.findall(r"50% in (\S+)", run_tool(programs, arguments, system))[-1]) * 1e3
+def event_ms(system: System) -> float:
+    # The tool's `watch-latency` starts at the put's response, so it rewards a late response.
+    times = []
+    for endpoint in system.endpoints:
+        with Client(endpoint) as client:
+            times += client.time_events(b"watched", EVENTS // len(system.endpoints))
+    return statistics.median(times) * 1e3
 
 
 def list_ms(page_keys: int, system: System) -> float:

@@ -43,6 +43,19 @@ class System:
         # These are the ids of `clock_getcpuclockid`. `/proc` counts only in steps of 10 ms.
         return sum(time.clock_gettime(~pid << 3 | 2) for pid in self.pids)
 
+    def settle(self) -> None:
+        """Waits until background work has ended, or for at most 10 s."""
+        for _ in range(200):
+            before = self.cpu_seconds()
+            time.sleep(0.05)
+            if self.cpu_seconds() - before < 0.005:
+                return
+
+    def written_bytes(self) -> int:
+        """The page cache that the processes have dirtied. It overstates only small commits."""
+        counters = (Path(f"/proc/{pid}/io").read_text() for pid in self.pids)
+        return sum(int(text.split("\nwrite_bytes:")[1].split()[0]) for text in counters)
+
     def memory_mib(self, field: str = "VmRSS") -> float:
         statuses = (Path(f"/proc/{pid}/status").read_text() for pid in self.pids)
         return sum(int(status.split(f"{field}:")[1].split()[0]) for status in statuses) / 1024
