@@ -15,22 +15,6 @@ norikv=${CARGO_TARGET_DIR:-$PWD/target}/$host/production/norikv
 # With `--target`, the flags do not reach build scripts and macros.
 build() { RUSTFLAGS="${RUSTFLAGS:-} $1" cargo build --locked --profile production --target "$host" -p norikv-server; }
 
-# Sends requests for the URL patterns of curl over 64 connections.
-requests() { curl --no-progress-meter --fail --noproxy '*' --parallel --parallel-immediate --parallel-max 64 "$@" >/dev/null; }
-
-load() {
-    local value node
-    value=$(printf '%0256d' 1)
-    for node in ${NORIKV_ENDPOINTS//,/ }; do
-        requests -X PUT -d "$value" "$node/kv/key:${node##*:}:[10000-29999]"
-        requests "$node/kv/key:${node##*:}:[10000-29999]"
-        requests "$node/kv?limit=10&cursor=key:${node##*:}:[1000-1499]"
-    done
-    "$norikv" export >"$folder/keys.tsv"
-    "$norikv" import "$folder/keys.tsv" --format tsv >&2
-    if (($# > 0)); then "$@" >&2; fi
-}
-
 # The flag names no folder, so the next run finds the dependencies built.
 build -Cprofile-generate
 export REDIS_PORT=${REDIS_PORT:-16379} NORIKV_DATA_DIR=$folder/data
@@ -40,7 +24,8 @@ cluster=$!
 until grep -qs '"ready":true' "$folder/out"; do kill -0 $cluster; sleep 0.1; done
 NORIKV_ENDPOINTS=$(sed -n 's/.*"http":"\([^"]*\)".*/\1/p' "$folder/out" | paste -sd,)
 export NORIKV_ENDPOINTS
-load "$@"
+host-native/norikv-bench/train.sh "$norikv"
+if (($# > 0)); then "$@" >&2; fi
 # A process writes its profile when it exits.
 kill $cluster
 wait $cluster || true
