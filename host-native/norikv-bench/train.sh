@@ -76,13 +76,12 @@ watch() {
 
 # Sends pipelines of LENGTH commands. Each command has a reply of one line, but GET has two.
 redis() {
-    local length=$1 round command pipeline line reply
+    local length=$1 round command line reply
     exec 3<>"/dev/tcp/127.0.0.1/$REDIS_PORT"
-    for ((round = 0; round < 4000 / length; round++)); do
+    for ((round = 0; round < 2000 / length; round++)); do
         for command in "SET redis:$round:%d $value" "GET redis:$round:%d" "INCR count:%d"; do
-            # One write, so that the commands arrive together.
-            printf -v pipeline "$command\r\n" $(seq "$length")
-            printf %s "$pipeline" >&3
+            # The shell's own printf would write each command by itself.
+            env printf "$command\r\n" $(seq "$length") >&3
             for ((line = 0; line < length; line++)); do
                 read -r reply <&3
                 if [[ $reply == \$* ]]; then read -r reply <&3; fi
