@@ -62,6 +62,8 @@ impl Simulation {
         while self.cluster.violation().is_none()
             && let Some(what) = reason(self)
         {
+            // Three long pauses of one task would otherwise use up the timeout of a healthy cluster.
+            let began = began.max(self.workload.paused_until().min(self.cluster.now()));
             let after = self.cluster.now().since(began);
             if after > CONVERGENCE_TIMEOUT {
                 let after_ms = u64::try_from(after.as_millis()).unwrap_or(u64::MAX);

@@ -208,6 +208,16 @@ impl Workload {
             && self.tasks.are_idle()
     }
 
+    /// Makes tasks go on after a write whose idempotency key is too old, or end there again.
+    pub(crate) const fn skip_expired_writes(&mut self, skips: bool) {
+        self.tasks.skips_expired_writes = skips;
+    }
+
+    /// Until this time a client keeps the run waiting by its own choice.
+    pub(crate) const fn paused_until(&self) -> Mono {
+        self.tasks.paused_until
+    }
+
     /// Whether any client may have written a value that expires.
     pub(crate) fn has_written_ttl_values(&self) -> bool {
         !self.histories.expiring.operations().is_empty() || self.tasks.have_begun

@@ -10,6 +10,9 @@ impl Script<'_> {
     /// Starts each task anew as soon as it ends, until enough scans and writers have finished.
     pub(super) fn scan_busy_range(&mut self, _host: usize) {
         let began = self.now();
+        // Groups that evict keys within a second reject the writes through a node whose clock has jumped. No
+        // scan is the cause of that.
+        self.world.workload.skip_expired_writes(true);
         let mut running = [
             Task::Churn,
             Task::Churn,
@@ -38,6 +41,7 @@ impl Script<'_> {
                 }
             }
         }
+        self.world.workload.skip_expired_writes(false);
     }
 }
 

@@ -217,6 +217,14 @@ impl Replica {
         if self.presence == Presence::Lost && !found.exists {
             return Ok(());
         }
+        // After corruption of its origin and its log, a rebuilt node cannot tell that it was never invited. It
+        // starts an empty replica that does not vote, and that owes nothing for the one on the lost disks.
+        if self.presence == Presence::Lost
+            && restored.amnesia
+            && restored.last_index() == LogIndex(0)
+        {
+            *self = Self::default();
+        }
         let had = self.durable.last();
         let nothing = GroupLog {
             hard_state: HardState::default(),

@@ -261,6 +261,13 @@ fn durable_entries_may_be_lost_only_by_disk_loss_or_replica_removal() {
     let mut invariants = moved();
     invariants.lost(NodeId(3));
     assert_eq!(invariants.restarted(NodeId(3), &gone), Ok(()));
+    // The new disks may start an empty replica only if it does not vote.
+    for is_in_doubt in [false, true] {
+        let (mut invariants, mut empty) = (moved(), found(true, &[]));
+        empty.restored.amnesia = is_in_doubt;
+        invariants.lost(NodeId(3));
+        assert_eq!(invariants.restarted(NodeId(3), &empty).is_ok(), is_in_doubt);
+    }
     // Until the removal has reached the log, durable entries must not disappear.
     let mut invariants = moved();
     invariants.removed(NodeId(3), GROUP).expect("it is removed");

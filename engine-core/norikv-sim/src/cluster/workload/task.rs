@@ -42,6 +42,10 @@ pub(crate) struct Tasks {
     /// How many tasks incidents have begun.
     unplanned: usize,
     pub(crate) have_begun: bool,
+    /// The end of the last pause in which a task, after a response, waits for an upgrade.
+    pub(super) paused_until: Mono,
+    /// Whether a task goes on with its next write if one is rejected for the age of its idempotency key.
+    pub(super) skips_expired_writes: bool,
 }
 
 #[derive(Debug)]
@@ -188,6 +192,9 @@ impl Workload {
             };
             let pause = Duration::from_millis(1 + running.prng.below(pause_ms_max));
             let at = cluster.now() + pause + running.script.take_delay();
+            if pause_ms_max == UPGRADE_MS {
+                self.tasks.paused_until = self.tasks.paused_until.max(at);
+            }
             self.tasks.running.insert(id, running);
             cluster.set_timer(at, Upcall::Client(ClientEvent::Task { id }));
         }
@@ -276,6 +283,10 @@ impl Workload {
         }
         match failure.kind {
             _ if failure.needs_upgrade => {}
+            ErrorKind::IdempotencyExpired if self.tasks.skips_expired_writes => {
+                let next = running.script.next(&running.call, &Response::Absent);
+                return running.advance(next, cluster.now());
+            }
             ErrorKind::PreconditionFailed
             | ErrorKind::IdempotencyExpired
             | ErrorKind::NotANumber
