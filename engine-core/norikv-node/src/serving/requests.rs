@@ -284,6 +284,13 @@ impl Requests {
         ) {
             return Action::UNREACHED;
         }
+        // The lost attempt may still run. If each hop retried too, every lost connection would multiply the copies.
+        if matches!(pending.client, Client::Peer { .. })
+            && matches!(pending.stage, Stage::Forwarded { .. })
+            && !(pending.work.is_write() || pending.work.is_admin())
+        {
+            return Action::reject(ErrorKind::NoLeader, "the next node did not respond");
+        }
         // This is never reset: the lost attempt may be applied whatever happens to later ones.
         pending.may_be_applied |= pending.work.is_write();
         let is_safe = pending.is_repeatable();

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use norikv_node::TrafficClass;
 use norikv_node::health::{GroupHealth, cut_links};
 use norikv_node::io::Input;
-use norikv_protocol::NodeStatus;
+use norikv_protocol::{Call, Consistency, Get, NodeStatus, Response};
 use norikv_types::NodeId;
 
 use crate::cluster::{Cluster, HELLO, put, written};
@@ -126,4 +127,32 @@ fn a_write_waits_while_the_traffic_class_for_it_or_for_its_answer_is_congested()
         cluster.input(at, congested(false));
         assert_eq!(written(cluster.finish(request)).index, before.next());
     }
+}
+
+#[test]
+fn flapping_links_do_not_multiply_a_relayed_read() {
+    let mut cluster = asleep(3, 1);
+    let leader = cluster.leader(HELLO).unwrap();
+    let [origin, relay] = [0, 1].map(|nth| NodeId((leader.0 + nth) % 3 + 1));
+    cluster.disconnect(origin, leader);
+    cluster.run_for(Duration::from_secs(2));
+    let leader = cluster.leader(HELLO).unwrap();
+    assert!(![origin, relay].contains(&leader));
+    // No copy of the read ends while its sender waits for it.
+    let lossy = (relay, leader, TrafficClass::Forward);
+    cluster.lossy_classes.insert(lossy);
+    let get = Call::Get(Get::new("hello".into(), Consistency::Lease));
+    let request = cluster.begin(origin, get, Duration::from_secs(20));
+    for (one, other) in [(origin, relay), (relay, leader)].repeat(8) {
+        cluster.run_for(Duration::from_millis(100));
+        cluster.disconnect(one, other);
+        cluster.connect(one, other);
+    }
+    cluster.run_for(Duration::from_millis(100));
+    assert_eq!(cluster.status(relay).calls, 1);
+
+    cluster.lossy_classes.remove(&lossy);
+    cluster.disconnect(relay, leader);
+    cluster.connect(relay, leader);
+    assert_eq!(cluster.finish(request), Ok(Response::Absent));
 }

@@ -7,6 +7,8 @@
 //!            └─ the peer is silent ──► the same, but not twice in a row for one peer
 //! ```
 //!
+//! Only the first node retries a read whose attempt is lost. A node that has passed it on rejects it instead.
+//!
 //! **Invariant: a request is carried out at most once between two restarts of this node**, however
 //! often its frame arrives.
 
