@@ -23,6 +23,7 @@ use nori_raft as raft;
 use norikv_protocol::{Consistency, Cut, Listing, Turn, Walk};
 use norikv_types::{GroupId, LogIndex, Mono, NodeId, ShardId, Term, Threshold, Version, WallMs};
 use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
 
 use crate::command::{AttemptId, Command, Purpose};
 use crate::{FrameRejection, TrafficClass};
@@ -171,7 +172,7 @@ pub(crate) struct ReplicaTerm {
     pub(crate) group: GroupId,
     pub(crate) term: Term,
     /// From a leader that has committed an entry of its term: its commit index, and the voters.
-    pub(crate) lead: Option<(LogIndex, Vec<NodeId>)>,
+    pub(crate) lead: Option<(LogIndex, SmallVec<NodeId, 3>)>,
 }
 
 /// Asks a leader for each commit index above `known`, until one reaches `up_to`.

@@ -32,7 +32,7 @@ pub(crate) fn local_terms(
         terms.push(ReplicaTerm {
             group: replica.id,
             term: raft.term(),
-            lead: voters.map(|voters| (raft.commit_index(), voters.to_vec())),
+            lead: voters.map(|voters| (raft.commit_index(), voters.into())),
         });
     }
     terms

@@ -8,7 +8,7 @@ use super::*;
 fn index(answers: &[(u64, u64, Option<u64>)]) -> Option<u64> {
     let group = GroupId(4);
     let respond = |&(node, term, commit): &(u64, u64, Option<u64>)| {
-        let lead = commit.map(|index| (LogIndex(index), [1, 2, 3].map(NodeId).to_vec()));
+        let lead = commit.map(|index| (LogIndex(index), [1, 2, 3].map(NodeId).into()));
         let term = Term(term);
         (NodeId(node), vec![ReplicaTerm { group, term, lead }])
     };

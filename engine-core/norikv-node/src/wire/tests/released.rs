@@ -94,7 +94,7 @@ fn every_item_has_the_bytes_of_the_release() {
         (Item::Size(GroupSize { group, bytes: 8, is_needed: true }), &[2, 8, 1]),
         (Item::AskTerms(round), &[5, 8]),
         (
-            Item::Terms(round, vec![ReplicaTerm { group, term, lead: Some((index, vec![NODE])) }]),
+            Item::Terms(round, vec![ReplicaTerm { group, term, lead: Some((index, [NODE].into())) }]),
             &[5, 8, 1, 2, 3, 1, 4, 1, 6],
         ),
         (Item::Blocked { boot, token: 8 }, &[5, 8]),
