@@ -419,6 +419,8 @@ impl Workload {
             return;
         }
         active.attempts += 1;
+        let may_avoid =
+            active.attempts > 1 && cluster.damage().left_broken.len() < cluster.hosts().len();
         let mut call = active
             .op
             .call(active.idempotency_key.clone(), value_bytes_max, &self.tags);
@@ -440,9 +442,14 @@ impl Workload {
                 idempotency.tenant = Tenant::named("other");
             }
         }
-        let host = self.clients[client]
-            .visits
-            .unwrap_or_else(|| cluster.pick_host());
+        let host = self.clients[client].visits.unwrap_or_else(|| {
+            let mut host = cluster.pick_host();
+            // Each attempt at a node that is left broken takes a timeout. A real client would retry elsewhere.
+            while may_avoid && (cluster.damage().left_broken).contains(&cluster.host(host).id) {
+                host = cluster.pick_host();
+            }
+            host
+        });
         let request = cluster.send_call(Caller::Client(client), host, call, writes);
         if let Some(active) = &mut self.clients[client].active {
             active.in_flight = Some(request);

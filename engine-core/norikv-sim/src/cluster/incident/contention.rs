@@ -9,6 +9,9 @@ use crate::cluster::{Task, Violation};
 impl Script<'_> {
     /// Starts each task anew as soon as it ends, until enough scans and writers have finished.
     pub(super) fn scan_busy_range(&mut self, _host: usize) {
+        // A round over nine nodes rarely survives the loss of 2 % of the frames, which QUIC would send again.
+        // The delays stay, since they cause the races that the checks look for.
+        self.end_frame_loss();
         let began = self.now();
         // Groups that evict keys within a second reject the writes through a node whose clock has jumped. No
         // scan is the cause of that.

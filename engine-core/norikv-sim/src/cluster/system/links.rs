@@ -60,6 +60,18 @@ impl Cluster {
         self.links_expire();
     }
 
+    /// Lets every frame arrive intact, though perhaps late or twice, until the links are healed.
+    pub(crate) fn end_frame_loss(&mut self) {
+        let lossless = LinkFaults {
+            loss_ppm: 0,
+            truncate_ppm: 0,
+            flip_ppm: 0,
+            ..self.config.links
+        };
+        self.links.storms.push((Mono::MAX, lossless));
+        self.links_expire();
+    }
+
     /// Restores both directions of one link.
     pub(crate) fn heal_link(&mut self, one: NodeId, other: NodeId) {
         let link = [(one, other), (other, one)];
