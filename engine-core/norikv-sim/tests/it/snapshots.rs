@@ -11,8 +11,8 @@ fn busy_range(seed: u64) -> SimConfig {
     config.watched = false;
     // A round waits for every leader. So only a node that leads nothing can miss one.
     config.groups = if seed.is_multiple_of(3) { 8 } else { 2 };
-    config.links.delay.tail_ppm = 30_000;
-    config.links.delay.tail_max = Duration::from_millis(30);
+    config.links.delay.tail_ppm = 100_000;
+    config.links.delay.tail_max = Duration::from_millis(100);
     config.plan.push(Entry {
         at_ms: 1_500,
         action: Action::Incident {
