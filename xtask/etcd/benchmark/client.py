@@ -74,7 +74,7 @@ class Client:
             responses.cancel()
 
     def time_events(self, key: bytes, puts: int) -> list[float]:
-        """Puts a watched `key` repeatedly. Returns the seconds from each put's start to its event."""
+        """Puts a watched `key`, and returns the seconds from each put's start to its event."""
         requests: SimpleQueue[bytes | None] = SimpleQueue()
         requests.put(rpc.WatchRequest(create_request={"key": key}).SerializeToString())
         open_stream = self.channel.stream_stream("/etcdserverpb.Watch/Watch")

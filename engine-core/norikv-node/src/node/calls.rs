@@ -105,11 +105,12 @@ impl Node {
         loop {
             let (cx, replicas, requests) = (&mut self.cx, &mut self.replicas, &mut self.requests);
             let (liveness, map, rounds) = (&mut self.liveness, &self.map, &mut self.term_rounds);
+            let may_confirm = |cx: &_, replicas: &_, group| rounds.may_confirm(cx, replicas, group);
             action = match action {
                 Action::Dispatch if !requests.pass_gate(cx, &self.bootstrap, map, id) => {
                     Action::RetryLater
                 }
-                Action::Dispatch => requests.dispatch(cx, replicas, (liveness, rounds), id),
+                Action::Dispatch => requests.dispatch(cx, replicas, liveness, may_confirm, id),
                 Action::Resume => requests.resume(id),
                 Action::Retry => requests.retry(id),
                 Action::RetryLater => requests.retry_later(cx, id),

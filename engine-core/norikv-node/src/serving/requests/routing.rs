@@ -22,7 +22,7 @@ use core::ops::ControlFlow::{Break, Continue};
 
 use nori_raft as raft;
 use norikv_protocol::{Consistency, MemberState};
-use norikv_types::{ErrorKind, NodeId};
+use norikv_types::{ErrorKind, GroupId, NodeId};
 
 use super::corruption::Detour;
 use super::pending::{Client, PendingRequest, Stage};
@@ -40,15 +40,16 @@ use crate::membership::map::MapCopy;
 use crate::replicas::{LocalReplica, LocalReplicas};
 use crate::response::WorkResult;
 use crate::serving::admission::load;
-use crate::serving::term_rounds::TermRounds;
 use crate::wire::{ReadRole, Work};
 
 impl Requests {
+    /// `may_confirm` tells whether a term round is likely to confirm the local replica of a group.
     pub(crate) fn dispatch(
         &mut self,
         cx: &mut Context,
         replicas: &mut LocalReplicas,
-        (liveness, rounds): (&Liveness, &TermRounds),
+        liveness: &Liveness,
+        may_confirm: impl Fn(&Context, &LocalReplicas, GroupId) -> bool,
         id: PendingId,
     ) -> Action {
         let pending = &mut self.table[id];
@@ -142,7 +143,7 @@ impl Requests {
             pending.work.is_read_of_any_replica()
                 && !has_lease
                 && liveness.may_respond(leader)
-                && rounds.may_confirm(cx, replicas, replica.id)
+                && may_confirm(cx, replicas, replica.id)
                 && !replicas.is_corrupt(replica.id)
                 // While replicas are known to differ, all clients read the leader's copy.
                 && !cx.divergent_groups.contains(&replica.id)
