@@ -3,6 +3,9 @@
 //! h2 writes and flushes after each DATA frame above 256 bytes, so a plain `BufWriter` would change nothing. This
 //! stream ignores the server's flushes, and the connection's task flushes once the server has nothing more to do.
 //!
+//! HTTP/1 is not corked. hyper gathers its writes itself, and after a flush it times the wait for the next request,
+//! so a slow reader would lose the end of its response.
+//!
 //! **Invariant: the task never waits with buffered bytes, unless the socket is full.**
 
 use std::future::poll_fn;
@@ -21,14 +24,24 @@ pub(super) struct Corked<T>(Arc<Mutex<Buffered<T>>>);
 
 struct Buffered<T> {
     stream: T,
+    /// Until then, writes and flushes pass through.
+    is_corked: bool,
     /// It holds no memory while it is empty.
     buffer: BytesMut,
 }
 
 impl<T: AsyncWrite + Unpin> Corked<T> {
     pub(super) fn new(stream: T) -> Self {
-        let buffer = BytesMut::new();
-        Self(Arc::new(Mutex::new(Buffered { stream, buffer })))
+        Self(Arc::new(Mutex::new(Buffered {
+            stream,
+            is_corked: false,
+            buffer: BytesMut::new(),
+        })))
+    }
+
+    /// Call this once the connection is known to speak HTTP/2.
+    pub(super) fn cork(&self) {
+        self.0.lock().is_corked = true;
     }
 
     pub(super) fn handle(&self) -> Self {
@@ -98,7 +111,7 @@ impl<T: AsyncWrite + Unpin> AsyncWrite for Corked<T> {
     ) -> Poll<io::Result<usize>> {
         let mut this = self.0.lock();
         let bytes = slices.iter().map(|slice| slice.len()).sum();
-        if bytes > COPY_BYTES_MAX {
+        if !this.is_corked || bytes > COPY_BYTES_MAX {
             ready!(this.poll_drain(cx))?;
             return Pin::new(&mut this.stream).poll_write_vectored(cx, slices);
         }
@@ -114,8 +127,13 @@ impl<T: AsyncWrite + Unpin> AsyncWrite for Corked<T> {
         true
     }
 
-    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
+    fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        let mut this = self.0.lock();
+        if this.is_corked {
+            Poll::Ready(Ok(()))
+        } else {
+            this.poll_flush(cx)
+        }
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {

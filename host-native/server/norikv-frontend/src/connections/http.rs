@@ -87,12 +87,15 @@ impl HttpConnection {
             stopping: self.stopped.clone(),
         });
         let requests = AtomicU64::new(0);
+        let stream = Corked::new(AuthorityRepair::new(stream));
         let service = service_fn(|request: Request<Incoming>| {
+            if request.version() == Version::HTTP_2 {
+                stream.cork();
+            }
             requests.fetch_add(1, Ordering::Relaxed);
             self.respond(request, &arrival)
         });
         let server = settings::server(self.limits);
-        let stream = Corked::new(AuthorityRepair::new(stream));
         let mut connection = pin!(server.serve_connection(TokioIo::new(stream.handle()), service));
         let mut idle_timer = pin!(sleep(self.limits.first_request));
         let mut closing = pin!(self.closing());

@@ -1,7 +1,7 @@
 use std::pin::pin;
 
 use futures::FutureExt as _;
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, duplex};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, BufWriter, duplex};
 
 use super::*;
 
@@ -9,6 +9,7 @@ use super::*;
 async fn bytes_leave_once_the_server_waits_and_not_at_its_flushes() {
     let (mut client, stream) = duplex(1 << 10);
     let stream = Corked::new(stream);
+    stream.cork();
     let (mut writer, mut received) = (stream.handle(), [0; 16]);
     for response in [b"one", b"two"] {
         writer.write_all(response).await.unwrap();
@@ -26,6 +27,7 @@ async fn bytes_leave_once_the_server_waits_and_not_at_its_flushes() {
 async fn slow_client_gets_all_bytes_in_order_and_bounds_the_buffer() {
     let (mut client, stream) = duplex(1_000);
     let stream = Corked::new(stream);
+    stream.cork();
     let sizes = [
         &[1, 300][..],
         &[COPY_BYTES_MAX; 6],
@@ -45,4 +47,15 @@ async fn slow_client_gets_all_bytes_in_order_and_bounds_the_buffer() {
     let ((), read) = tokio::join!(stream.drive(server), client.read_to_end(&mut received));
     read.unwrap();
     assert!(received == writes.concat());
+}
+
+/// The inner buffer stands for that of TLS.
+#[tokio::test]
+async fn flush_of_http_1_waits_until_the_socket_has_every_byte() {
+    let (mut client, stream) = duplex(10);
+    let mut stream = Corked::new(BufWriter::new(stream));
+    stream.write_all(&[7; 20]).await.unwrap();
+    assert!(stream.flush().now_or_never().is_none());
+    client.read_exact(&mut [0; 10]).await.unwrap();
+    stream.flush().await.unwrap();
 }
