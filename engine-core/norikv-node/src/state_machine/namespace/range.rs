@@ -9,11 +9,11 @@ use core::ops::ControlFlow::{Break, Continue};
 
 use bytes::Bytes;
 use norikv_protocol::namespace::{
-    KeyRange, KeyValue, Position, Range, RangePage, Rejection, SortTarget, limits,
+    KeyValue, Position, Range, RangePage, Rejection, SortTarget, limits,
 };
 
 use super::Namespace;
-use super::counts::KnownCount;
+use super::counts::Counting;
 use super::generations::Bookmark;
 use super::records::item_bytes;
 use super::store::{Abort, Direction};
@@ -35,8 +35,7 @@ pub(super) enum Extent {
 pub(super) struct RangeProgress {
     page: RangePage,
     bookmark: Bookmark,
-    /// With this, a scan starts at its key, subtracts those before the range, and ends with the page.
-    pub(super) known: Option<KnownCount>,
+    pub(super) known: Option<Counting>,
     /// The items of all pages, in a scan.
     selected: u64,
     /// The size of the selected items, or of the candidates.
@@ -102,64 +101,57 @@ impl<V: StateView> Namespace<'_, V> {
             bytes,
             ..
         } = progress;
-        let widened = known.as_ref().map(|known| match range.keys.end() {
-            Some(end) => KeyRange::Between(known.from.clone(), end),
-            None => KeyRange::From(known.from.clone()),
-        });
-        let keys = (
-            widened.as_ref().unwrap_or(&range.keys),
-            page.revision,
-            direction,
-        );
-        self.visit_keys(keys, bookmark, |generation| {
-            if let Some(known) = known {
-                if generation.key < range.keys.start() {
-                    known.count = known.count.saturating_sub(1);
+        let keys = (&range.keys, page.revision, direction);
+        // With a known count the scan ends at the first key after the page, so a later step only counts.
+        let is_known = known.is_some();
+        if !(is_known && page.has_more) {
+            self.visit_keys(keys, bookmark, |generation| {
+                // Past the limit, the version of a key matters only if a filter may leave it out.
+                page.has_more |= !range.count_only && *selected == limit && !range.has_filters();
+                if is_known && page.has_more {
+                    return Ok(Break(()));
+                }
+                if range.count_only || page.has_more {
+                    page.count += 1;
+                    return Ok(Continue(()));
+                }
+                // This may pause, and the key then comes again. So it is counted afterwards.
+                self.rewind(generation, page.revision)?;
+                page.count += 1;
+                let record = &generation.record;
+                let item = record.describe(mem::take(&mut generation.key));
+                if !range.accepts(&item) {
                     return Ok(Continue(()));
                 }
                 if *selected == limit {
-                    (page.has_more, page.count) = (true, known.count.max(page.count + 1));
+                    page.has_more = true;
+                    return Ok(Continue(()));
+                }
+                *selected += 1;
+                let value_bytes = if range.keys_only {
+                    0
+                } else {
+                    record.value_bytes
+                };
+                page.protobuf_bytes += item.protobuf_bytes(value_bytes);
+                *bytes += item_bytes(&item.key, value_bytes);
+                if *bytes <= bytes_max || page.items.is_empty() {
+                    page.items
+                        .push(self.returned(range, item, record.position)?);
+                }
+                // The first page has given the totals, so a later one costs only its own items.
+                if matches!(extent, Extent::NextPage(_))
+                    && (*bytes >= bytes_max || *selected == limit)
+                {
+                    *selected = limit;
                     return Ok(Break(()));
                 }
-            }
-            // Past the limit, the version of a key matters only if a filter may leave it out.
-            page.has_more |= !range.count_only && *selected == limit && !range.has_filters();
-            if range.count_only || page.has_more {
-                page.count += 1;
-                return Ok(Continue(()));
-            }
-            // This may pause, and the key then comes again. So it is counted afterwards.
-            self.rewind(generation, page.revision)?;
-            page.count += 1;
-            let record = &generation.record;
-            let item = record.describe(mem::take(&mut generation.key));
-            if !range.accepts(&item) {
-                return Ok(Continue(()));
-            }
-            if *selected == limit {
-                page.has_more = true;
-                return Ok(Continue(()));
-            }
-            *selected += 1;
-            let value_bytes = if range.keys_only {
-                0
-            } else {
-                record.value_bytes
-            };
-            page.protobuf_bytes += item.protobuf_bytes(value_bytes);
-            *bytes += item_bytes(&item.key, value_bytes);
-            if *bytes <= bytes_max || page.items.is_empty() {
-                page.items
-                    .push(self.returned(range, item, record.position)?);
-            }
-            // The first page has given the totals, so a later one costs only its own items.
-            if matches!(extent, Extent::NextPage(_)) && (*bytes >= bytes_max || *selected == limit)
-            {
-                *selected = limit;
-                return Ok(Break(()));
-            }
-            Ok(Continue(()))
-        })?;
+                Ok(Continue(()))
+            })?;
+        }
+        if let Some(known) = known.as_mut().filter(|_| page.has_more) {
+            page.count = self.count_with(known, range, page.revision)?;
+        }
         assert!(*selected <= limit, "a range returns no more than its limit");
         page.remaining = *selected - page.items.len() as u64;
         if matches!(extent, Extent::NextPage(_)) {

@@ -90,6 +90,31 @@ fn paged_list_counts_its_keys_once() {
 }
 
 #[test]
+fn distant_count_does_not_make_a_small_range_costly() {
+    let mut fixture = Fixture::new(Settings::default());
+    fixture.fill(0..20_000, &VALUE, 0);
+    let page_at = |start| {
+        let mut range = Range::new(KeyRange::From(key(start)));
+        (range.limit, range.keys_only) = (Some(10), true);
+        fixture.take_reads();
+        (
+            fixture.try_page(range).unwrap().count,
+            fixture.take_reads().0,
+        )
+    };
+    assert_eq!(page_at(0).0, 20_000);
+    for (start, keys, records_max) in [(30_000, 0, 5), (19_995, 5, 10), (19_900, 100, 500)] {
+        let (count, records) = page_at(start);
+        assert_eq!(count, keys);
+        assert!(records <= records_max, "{records} records from {start}");
+    }
+    // The gap and the range each take several steps.
+    let mut range = Range::new(KeyRange::From(key(10_000)));
+    range.limit = Some(200);
+    assert_eq!(fixture.try_page(range).unwrap().count, 10_000);
+}
+
+#[test]
 fn count_of_one_list_is_not_used_for_another() {
     let mut fixture = Fixture::new(Settings::default());
     fixture.fill(0..100, &VALUE, 0);
