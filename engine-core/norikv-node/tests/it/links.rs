@@ -156,3 +156,35 @@ fn flapping_links_do_not_multiply_a_relayed_read() {
     cluster.connect(relay, leader);
     assert_eq!(cluster.finish(request), Ok(Response::Absent));
 }
+
+#[test]
+fn node_without_a_replica_does_not_return_to_a_silent_leader() {
+    for seed in 0..10 {
+        let mut cluster = Cluster::with(5, seed, |config| {
+            config.replication = 3;
+            // Only then do nodes expect each other's messages.
+            config.raft.quiesce_after = Some(Duration::from_secs(1));
+        });
+        cluster.until_ready();
+        cluster.run_for(Duration::from_secs(1));
+        let leader = cluster.leader(HELLO).unwrap();
+        let mut outsiders = (1..=5).map(NodeId);
+        let at = outsiders
+            .find(|it| !cluster.node(*it).holds(HELLO))
+            .unwrap();
+        // No connection ends, and a paused voter delays the election for many retries.
+        cluster.silent = true;
+        cluster.kill(leader);
+        let voter = (1..=5)
+            .map(NodeId)
+            .find(|it| *it != leader && cluster.node(*it).holds(HELLO));
+        cluster.pause_during(voter.unwrap(), |cluster| {
+            let get = Call::Get(Get::new("hello".into(), Consistency::Linearizable));
+            cluster.begin(at, get, Duration::from_secs(20));
+            cluster.run_for(Duration::from_secs(4));
+        });
+        cluster.run_for(Duration::from_secs(4));
+        let (_, result) = cluster.replies.values().next_back().expect("it has ended");
+        assert_eq!(*result, Ok(Response::Absent));
+    }
+}

@@ -228,8 +228,8 @@ impl Requests {
 
     /// Picks a node to ask about a group that has no replica here: the last known leader, then the
     /// replicas of the plan in turn, then all other nodes, since replicas move. Silent nodes come
-    /// last. If any replica will do, this node's id decides which one is asked first, so that not
-    /// all nodes ask the same one.
+    /// last, and only if all replicas of the plan are silent. If any replica will do, this node's id
+    /// decides which one is asked first, so that not all nodes ask the same one.
     pub(crate) fn find_replica(
         &self,
         cx: &Context,
@@ -271,7 +271,10 @@ impl Requests {
         let alive = liveness.nodes_in(&[MemberState::Alive]);
         let (mut nodes, silent): (Vec<NodeId>, Vec<NodeId>) =
             reachable.partition(|node| alive.contains(node) && is_responsive(node));
-        nodes.extend(silent);
+        // Nothing tells this node of a new leader, so a request at a silent node would wait for its connection to end.
+        if !nodes.iter().any(|node| plan.contains(node)) {
+            nodes.extend(silent);
+        }
         let nth = usize::try_from(*retries)
             .unwrap_or(0)
             .checked_rem(nodes.len());
