@@ -139,7 +139,7 @@ def run(programs: Programs) -> None:
     with both(programs) as systems:
         print("\n| disk bytes per byte put and replica | NoriKV | etcd | ratio |")
         print("|---|--:|--:|--:|")
-        # A new log fills its segments with zeros, and later reuses them.
+        # A new store fills its log with zeros, and a larger one compacts more.
         for name in ("the first 200 MB", "the next 200 MB"):
             ours, theirs = map(disk_bytes_per_byte, systems)
             print(f"| {name} | {ours:.2f} | {theirs:.2f} | {ours / theirs:.2f} |", flush=True)
