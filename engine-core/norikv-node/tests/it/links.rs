@@ -10,6 +10,7 @@ use norikv_types::NodeId;
 
 use crate::cluster::{Cluster, HELLO, put, written};
 use crate::map::{running, until_known, until_placed};
+use crate::round_trips::voters;
 
 /// A cluster whose groups sleep.
 fn asleep(nodes: u64, seed: u64) -> Cluster {
@@ -168,23 +169,17 @@ fn node_without_a_replica_does_not_return_to_a_silent_leader() {
         cluster.until_ready();
         cluster.run_for(Duration::from_secs(1));
         let leader = cluster.leader(HELLO).unwrap();
-        let mut outsiders = (1..=5).map(NodeId);
-        let at = outsiders
-            .find(|it| !cluster.node(*it).holds(HELLO))
-            .unwrap();
+        let holders = voters(&cluster, HELLO);
+        let at = (1..=5).map(NodeId).find(|node| !holders.contains(node));
+        let follower = holders.into_iter().find(|node| *node != leader);
         // No connection ends, and a paused voter delays the election for many retries.
         cluster.silent = true;
         cluster.kill(leader);
-        let voter = (1..=5)
-            .map(NodeId)
-            .find(|it| *it != leader && cluster.node(*it).holds(HELLO));
-        cluster.pause_during(voter.unwrap(), |cluster| {
-            let get = Call::Get(Get::new("hello".into(), Consistency::Linearizable));
-            cluster.begin(at, get, Duration::from_secs(20));
-            cluster.run_for(Duration::from_secs(4));
-        });
+        let get = Call::Get(Get::new("hello".into(), Consistency::Linearizable));
+        let request = cluster.begin(at.unwrap(), get, Duration::from_secs(20));
+        cluster.pause(follower.unwrap(), Duration::from_secs(4));
         cluster.run_for(Duration::from_secs(4));
-        let (_, result) = cluster.replies.values().next_back().expect("it has ended");
+        let (_, result) = cluster.replies.get(&request).expect("it has ended");
         assert_eq!(*result, Ok(Response::Absent));
     }
 }

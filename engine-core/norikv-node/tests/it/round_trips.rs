@@ -30,7 +30,7 @@ fn distant(mut cluster: Cluster) -> Cluster {
     cluster
 }
 
-fn voters(cluster: &Cluster, group: GroupId) -> Vec<NodeId> {
+pub(crate) fn voters(cluster: &Cluster, group: GroupId) -> Vec<NodeId> {
     let nodes = cluster.servers.keys().copied();
     Vec::from_iter(
         nodes.filter(|node| cluster.is_running(*node) && cluster.node(*node).holds(group)),
