@@ -12,6 +12,25 @@ pub struct Counter(Arc<AtomicU64>);
 #[derive(Debug, Clone, Default)]
 pub struct Gauge(Arc<AtomicI64>);
 
+/// One owner's part of a [`Gauge`] that shows the sum of all parts. Dropping it subtracts the part,
+/// so a successor can continue the series.
+///
+/// ```
+/// let gauge = nori_observe::Gauge::default();
+/// let (mut first, mut second) = (gauge.share(), gauge.share());
+/// first.set(5);
+/// second.set(9);
+/// second.set(2);
+/// assert_eq!(gauge.value(), 7);
+/// drop(first);
+/// assert_eq!(gauge.value(), 2);
+/// ```
+#[derive(Debug)]
+pub struct GaugeShare {
+    gauge: Gauge,
+    value: i64,
+}
+
 impl Counter {
     /// Adds `count`, with one relaxed atomic addition. The value wraps around at 2⁶⁴.
     #[inline]
@@ -41,5 +60,29 @@ impl Gauge {
     #[must_use]
     pub fn value(&self) -> i64 {
         self.0.load(Ordering::Relaxed)
+    }
+
+    /// Creates a part of this gauge, with the value 0.
+    #[must_use]
+    pub fn share(&self) -> GaugeShare {
+        GaugeShare {
+            gauge: self.clone(),
+            value: 0,
+        }
+    }
+}
+
+impl GaugeShare {
+    /// Sets this part. A value above `i64::MAX` counts as that.
+    pub fn set(&mut self, value: u64) {
+        let value = i64::try_from(value).unwrap_or(i64::MAX);
+        self.gauge.add(value - self.value);
+        self.value = value;
+    }
+}
+
+impl Drop for GaugeShare {
+    fn drop(&mut self) {
+        self.set(0);
     }
 }

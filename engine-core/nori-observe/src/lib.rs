@@ -71,7 +71,7 @@ mod shown;
 
 pub use error::Error;
 pub use event::{Drained, EventSink, Ring};
-pub use handle::{Counter, Gauge};
+pub use handle::{Counter, Gauge, GaugeShare};
 pub use histogram::{Distribution, Histogram};
 pub use meter::Meter;
 pub use sample::{Kind, Sample, Unit, Value};

@@ -283,16 +283,6 @@ impl CacheKey {
     }
 }
 
-impl Drop for BlockCache {
-    fn drop(&mut self) {
-        if let Some(metrics) = self.metrics.get() {
-            for shard in &mut self.shards {
-                shard.get_mut().withdraw(metrics);
-            }
-        }
-    }
-}
-
 impl fmt::Debug for BlockCache {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("BlockCache")

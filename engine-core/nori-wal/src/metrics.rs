@@ -6,7 +6,7 @@
 use alloc::boxed::Box;
 
 use nori_env::Clock;
-use nori_observe::{Counter, Gauge, Histogram, Meter};
+use nori_observe::{Counter, GaugeShare, Histogram, Meter};
 use norikv_types::Mono;
 
 use crate::format::FrameBuf;
@@ -19,13 +19,11 @@ pub(crate) struct Metrics {
     sync_time: Histogram,
     sync_records: Histogram,
     written_bytes: Counter,
-    stored_bytes: Gauge,
+    stored_bytes: GaugeShare,
     /// Records that were written since the last sync began.
     unsynced_records: u64,
     /// Bytes that were written since the size was last measured.
     unmeasured_bytes: u64,
-    /// This log's part of `stored_bytes`. Logs with the same labels share the gauge.
-    reported_bytes: i64,
 }
 
 /// Measures one sync. It is idle if the log has no meter or the platform has no clock.
@@ -76,6 +74,11 @@ impl Wal {
 impl Metrics {
     fn register(meter: &Meter) -> Result<Self, nori_observe::Error> {
         let meter = meter.sharing_series();
+        let stored_bytes = meter.gauge(
+            "norikv_log_stored_bytes",
+            "Disk space used by the log, including preallocated segments, in bytes.",
+            &[],
+        )?;
         Ok(Self {
             sync_time: series::sync_seconds(&meter)?,
             sync_records: series::batch(&meter)?,
@@ -84,14 +87,9 @@ impl Metrics {
                 "Bytes that group commits wrote to the log.",
                 &[],
             )?,
-            stored_bytes: meter.gauge(
-                "norikv_log_stored_bytes",
-                "Disk space used by the log, including preallocated segments, in bytes.",
-                &[],
-            )?,
+            stored_bytes: stored_bytes.share(),
             unsynced_records: 0,
             unmeasured_bytes: 0,
-            reported_bytes: 0,
         })
     }
 
@@ -118,9 +116,7 @@ impl Metrics {
     }
 
     fn set_size(&mut self, bytes: u64) {
-        let bytes = i64::try_from(bytes).unwrap_or(i64::MAX);
-        self.stored_bytes.add(bytes - self.reported_bytes);
-        self.reported_bytes = bytes;
+        self.stored_bytes.set(bytes);
         self.unmeasured_bytes = 0;
     }
 }
@@ -128,13 +124,6 @@ impl Metrics {
 impl Stopwatch {
     pub(crate) fn start(state: &State) -> Self {
         Self(state.metrics.as_ref().and(CLOCK).map(Clock::now))
-    }
-}
-
-impl Drop for Metrics {
-    fn drop(&mut self) {
-        // A reopened log adds its whole size again.
-        self.set_size(0);
     }
 }
 

@@ -9,7 +9,7 @@ use core::time::Duration;
 
 use nori_env::ObjectId;
 use nori_env::sync::Mutex;
-use nori_observe::{Counter, Gauge, Histogram, Meter};
+use nori_observe::{Counter, GaugeShare, Histogram, Meter};
 
 use crate::base::event::Event;
 use crate::base::observer::{Observation, Recorder};
@@ -88,15 +88,8 @@ struct Metrics {
 
 #[derive(Debug)]
 struct Gauges {
-    debt_bytes: Share,
-    table_bytes: Share,
-}
-
-/// This store's part of a gauge.
-#[derive(Debug)]
-struct Share {
-    gauge: Gauge,
-    value: i64,
+    debt_bytes: GaugeShare,
+    table_bytes: GaugeShare,
 }
 
 impl Metrics {
@@ -104,11 +97,7 @@ impl Metrics {
         let meter = meter.sharing_series();
         let counter = |name, help| meter.counter(name, help, &[]);
         let timer = |name, help| meter.timer(name, help, &[]);
-        let share = |name, help| {
-            meter
-                .gauge(name, help, &[])
-                .map(|gauge| Share { gauge, value: 0 })
-        };
+        let share = |name, help| meter.gauge(name, help, &[]).map(|gauge| gauge.share());
         Ok(Self {
             scheduler: Arc::downgrade(scheduler),
             stalls: counter(
@@ -202,19 +191,5 @@ impl Recorder for Metrics {
                 self.update_gauges();
             }
         }
-    }
-}
-
-impl Share {
-    fn set(&mut self, value: u64) {
-        let value = i64::try_from(value).unwrap_or(i64::MAX);
-        self.gauge.add(value - self.value);
-        self.value = value;
-    }
-}
-
-impl Drop for Share {
-    fn drop(&mut self) {
-        self.set(0);
     }
 }

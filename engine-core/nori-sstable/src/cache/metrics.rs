@@ -4,7 +4,7 @@
 //! caches with the same labels add up, and a new cache can continue the series of an old one.
 
 use nori_env::sync::{AtomicU64, Mutex, Ordering};
-use nori_observe::{Counter, Error, Gauge, Meter};
+use nori_observe::{Counter, Error, Gauge, GaugeShare, Meter};
 
 /// The series of one cache.
 #[derive(Debug)]
@@ -12,10 +12,9 @@ pub(super) struct Metrics {
     pub(super) hits: Counter,
     pub(super) misses: Counter,
     pub(super) evictions: Counter,
-    bytes: Gauge,
-    pinned: Gauge,
-    /// This cache's part of `pinned`.
-    reported_pinned: Mutex<u64>,
+    /// Each shard has a share of it.
+    pub(super) bytes: Gauge,
+    pinned: Mutex<GaugeShare>,
 }
 
 impl Metrics {
@@ -23,6 +22,10 @@ impl Metrics {
         let meter = meter.sharing_series();
         let counter = |name, help| meter.counter(name, help, &[]);
         let gauge = |name, help| meter.gauge(name, help, &[]);
+        let pinned = gauge(
+            "norikv_block_cache_pinned_bytes",
+            "Bytes of indexes and filters that open tables take from the block cache's budget.",
+        )?;
         Ok(Self {
             hits: counter(
                 "norikv_block_cache_hits",
@@ -40,33 +43,13 @@ impl Metrics {
                 "norikv_block_cache_bytes",
                 "Bytes in the block cache, including overhead.",
             )?,
-            pinned: gauge(
-                "norikv_block_cache_pinned_bytes",
-                "Bytes of indexes and filters that open tables take from the block cache's budget.",
-            )?,
-            reported_pinned: Mutex::new(0),
+            pinned: Mutex::new(pinned.share()),
         })
-    }
-
-    /// Changes a shard's part of the cached bytes from `reported` to `bytes`.
-    pub(super) fn report_bytes(&self, reported: &mut u64, bytes: u64) {
-        report(&self.bytes, reported, bytes);
     }
 
     pub(super) fn report_pinned(&self, pinned: &AtomicU64) {
         // Loading under the lock keeps an older value from overwriting a newer one.
-        let mut reported = self.reported_pinned.lock();
-        report(&self.pinned, &mut reported, pinned.load(Ordering::Relaxed));
+        let mut share = self.pinned.lock();
+        share.set(pinned.load(Ordering::Relaxed));
     }
-}
-
-impl Drop for Metrics {
-    fn drop(&mut self) {
-        report(&self.pinned, self.reported_pinned.get_mut(), 0);
-    }
-}
-
-fn report(gauge: &Gauge, reported: &mut u64, bytes: u64) {
-    gauge.add(bytes.wrapping_sub(*reported).cast_signed());
-    *reported = bytes;
 }

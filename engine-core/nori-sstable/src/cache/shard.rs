@@ -9,6 +9,7 @@ use alloc::vec::Vec;
 
 use hashbrown::HashTable;
 use nori_env::sync::{AtomicU32, AtomicU64, Ordering};
+use nori_observe::GaugeShare;
 
 use crate::cache::links::{Linked, Links};
 use crate::cache::metrics::Metrics;
@@ -27,8 +28,8 @@ pub(super) struct Shard {
     hits: AtomicU64,
     misses: AtomicU64,
     evicted: u64,
-    /// This shard's part of the gauge of cached bytes.
-    reported_bytes: u64,
+    /// This shard's part of the gauge of cached bytes, once the cache has a meter.
+    reported_bytes: Option<GaugeShare>,
 }
 
 /// A cached block: all that a look-up needs, in one place.
@@ -83,7 +84,7 @@ impl Shard {
             hits: AtomicU64::new(0),
             misses: AtomicU64::new(0),
             evicted: 0,
-            reported_bytes: 0,
+            reported_bytes: None,
         }
     }
 
@@ -162,7 +163,7 @@ impl Shard {
             hits: AtomicU64::new(stats.hits),
             misses: AtomicU64::new(stats.misses),
             evicted: stats.evicted + stats.blocks,
-            reported_bytes: self.reported_bytes,
+            reported_bytes: self.reported_bytes.take(),
             ..Self::new(self.capacity)
         };
     }
@@ -179,14 +180,9 @@ impl Shard {
         change(self);
         if let Some(metrics) = metrics {
             metrics.evictions.add(self.evicted - evicted);
-            let bytes = self.small.weight + self.main.weight;
-            metrics.report_bytes(&mut self.reported_bytes, bytes);
+            let share = (self.reported_bytes).get_or_insert_with(|| metrics.bytes.share());
+            share.set(self.small.weight + self.main.weight);
         }
-    }
-
-    /// Subtracts this shard's bytes from the gauge.
-    pub(super) fn withdraw(&mut self, metrics: &Metrics) {
-        metrics.report_bytes(&mut self.reported_bytes, 0);
     }
 
     fn make_room(&mut self, weight: u64) {

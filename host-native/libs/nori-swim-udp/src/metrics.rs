@@ -3,13 +3,13 @@
 //! **Invariant: an agent only adds to the gauges, and subtracts its part when it stops.** So a new
 //! agent can continue the series of an old one.
 
-use nori_swim::nori_observe::{Counter, Error, Gauge, Meter};
+use nori_swim::nori_observe::{Counter, Error, GaugeShare, Meter};
 use nori_swim::{Event, MemberState, Swim, members_gauge};
 
 /// The series of one agent.
 #[derive(Debug)]
 pub(crate) struct Metrics {
-    members: Vec<MemberCount>,
+    members: Vec<(MemberState, GaugeShare)>,
     /// The membership has changed since the members were counted.
     is_stale: bool,
     failed_probes: Counter,
@@ -17,25 +17,13 @@ pub(crate) struct Metrics {
     pub dropped_datagrams: Counter,
 }
 
-#[derive(Debug)]
-struct MemberCount {
-    state: MemberState,
-    gauge: Gauge,
-    /// This agent's part of `gauge`.
-    reported: i64,
-}
-
 impl Metrics {
     pub(crate) fn register(meter: &Meter) -> Result<Self, Error> {
         let meter = meter.sharing_series();
         let counter = |name, help| meter.counter(name, help, &[]);
-        let members = STATES.into_iter().map(|state| {
-            members_gauge(&meter, state.as_str()).map(|gauge| MemberCount {
-                state,
-                gauge,
-                reported: 0,
-            })
-        });
+        let members = STATES
+            .into_iter()
+            .map(|state| members_gauge(&meter, state.as_str()).map(|gauge| (state, gauge.share())));
         Ok(Self {
             members: members.collect::<Result<_, _>>()?,
             is_stale: true,
@@ -74,23 +62,10 @@ impl Metrics {
         if !std::mem::take(&mut self.is_stale) {
             return;
         }
-        for count in &mut self.members {
-            let members = swim.members().filter(|member| member.state == count.state);
-            count.set(members.count().try_into().unwrap_or(i64::MAX));
+        for (state, count) in &mut self.members {
+            let members = swim.members().filter(|member| member.state == *state);
+            count.set(members.count() as u64);
         }
-    }
-}
-
-impl MemberCount {
-    fn set(&mut self, count: i64) {
-        self.gauge.add(count - self.reported);
-        self.reported = count;
-    }
-}
-
-impl Drop for MemberCount {
-    fn drop(&mut self) {
-        self.set(0);
     }
 }
 
