@@ -53,6 +53,8 @@ impl Site {
 pub struct Issuing {
     /// By default, a new authority.
     pub authority: Option<Authority>,
+    /// The CA of client certificates. By default, a new one.
+    pub clients: Option<ClientAuthority>,
     /// Further hosts of every node.
     pub hosts: Vec<String>,
 }
@@ -80,7 +82,10 @@ pub fn make(
         fs::remove_dir_all(&authority_directory)?;
     }
     authority.save(&authority_directory)?;
-    let clients = ClientAuthority::create(cluster).context("creating the clients' CA")?;
+    let clients = match issuing.clients {
+        Some(clients) => clients,
+        None => ClientAuthority::create(cluster).context("creating the clients' CA")?,
+    };
     clients.save(&authority_directory.join(ClientAuthority::DIRECTORY))?;
     let numbered = || (1..).zip(sites);
     for (node, site) in numbered() {

@@ -11,7 +11,7 @@ use norikv_api::HostPort;
 use norikv_host::config::{Advertise, Begin, FILE_NAME, InitialAccess};
 use norikv_host::directories::{self, Issuing, Site};
 use norikv_placement::Scope;
-use norikv_transport_quic::{ClientAuthority, TrustedClients};
+use norikv_transport_quic::ClientAuthority;
 
 use crate::cli::Init;
 use crate::{output, shell, token};
@@ -30,6 +30,7 @@ pub(super) fn run(args: &Init, begin: Option<Begin>) -> Result<ExitCode> {
     let authority = args.authority.as_deref().map(directories::authority);
     let issuing = Issuing {
         authority: authority.transpose()?,
+        clients: client_authority(args)?,
         hosts: args.hosts.clone(),
     };
     // It will hold every key of the cluster, and whatever the operator packs them into.
@@ -43,11 +44,10 @@ pub(super) fn run(args: &Init, begin: Option<Begin>) -> Result<ExitCode> {
     token::write(&out.join(token::FILE_NAME), &token)?;
     let access = InitialAccess::closed(founding);
     let made = directories::make(out, &sites, *groups, Some(&access), begin, issuing);
-    made.and_then(|()| keep_client_authority(args))
-        .inspect_err(|_| {
-            // The directory was created above, and would be in the way of the corrected command.
-            let _stays = std::fs::remove_dir_all(out);
-        })?;
+    made.inspect_err(|_| {
+        // The directory was created above, and would be in the way of the corrected command.
+        let _stays = std::fs::remove_dir_all(out);
+    })?;
     let mut table = output::table(["MACHINE", "DIRECTORY", "START COMMAND"]);
     for (number, node) in (1..).zip(nodes) {
         table.add_row([
@@ -70,27 +70,12 @@ pub(super) fn run(args: &Init, begin: Option<Begin>) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Uses the clients' CA of `--authority`, if it has one, so that existing client certificates stay valid.
-fn keep_client_authority(args: &Init) -> Result<()> {
-    let source =
+/// The clients' CA of `--authority`, if it has one. Keeping it lets existing client certificates stay valid.
+fn client_authority(args: &Init) -> Result<Option<ClientAuthority>> {
+    let directory =
         (args.authority.as_ref()).map(|authority| authority.join(ClientAuthority::DIRECTORY));
-    let Some(source) = source.filter(|source| source.exists()) else {
-        return Ok(());
-    };
-    let clients = ClientAuthority::load(&source)?;
-    let target = args
-        .out
-        .join(directories::AUTHORITY)
-        .join(ClientAuthority::DIRECTORY);
-    std::fs::remove_dir_all(&target)?;
-    clients.save(&target)?;
-    for (node, _) in (1..).zip(&args.nodes) {
-        let path = directories::of_node(&args.out, node)
-            .join("tls")
-            .join(TrustedClients::FILE);
-        std::fs::write(path, clients.certificates())?;
-    }
-    Ok(())
+    let existing = directory.filter(|directory| directory.exists());
+    Ok(existing.as_deref().map(ClientAuthority::load).transpose()?)
 }
 
 /// Chooses a node's addresses. A node given by IP address listens on that address. A node given by

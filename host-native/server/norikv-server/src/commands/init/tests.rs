@@ -1,14 +1,20 @@
+use std::path::PathBuf;
+
 use norikv_host::config::NodeFile;
 
 use super::*;
 
 fn init(nodes: &[&str]) -> (tempfile::TempDir, Result<ExitCode>) {
+    init_with(nodes, None)
+}
+
+fn init_with(nodes: &[&str], authority: Option<PathBuf>) -> (tempfile::TempDir, Result<ExitCode>) {
     let directory = tempfile::tempdir().unwrap();
     let args = Init {
         nodes: nodes.iter().map(|node| node.parse().unwrap()).collect(),
         out: directory.path().join("cluster"),
         hosts: Vec::new(),
-        authority: None,
+        authority,
         groups: 64,
         after_backup: None,
     };
@@ -48,5 +54,18 @@ fn duplicate_or_unspecified_addresses_are_rejected() {
         let rejected = done.unwrap_err().to_string();
         assert!(rejected.contains(reason), "{rejected}");
         assert!(!directory.path().join("cluster").exists());
+    }
+}
+
+#[test]
+fn given_authority_keeps_its_ca_for_clients() {
+    let (first, _) = init(&["10.0.0.1:7000"]);
+    let authority = first.path().join("cluster/authority");
+    let (second, done) = init_with(&["10.0.0.2:7000"], Some(authority));
+    assert_eq!(done.unwrap(), ExitCode::SUCCESS);
+    for file in ["authority/clients/ca.key", "node-1/tls/clients-ca.crt"] {
+        let [first, second] = [&first, &second]
+            .map(|directory| std::fs::read(directory.path().join("cluster").join(file)).unwrap());
+        assert_eq!(first, second, "{file}");
     }
 }
