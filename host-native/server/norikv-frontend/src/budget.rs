@@ -157,6 +157,11 @@ impl Budget {
         self.0.usage.total() == 0
     }
 
+    /// How long the client has left its responses unread.
+    pub(crate) fn stalled_for(&self) -> Duration {
+        self.0.usage.stalled_for()
+    }
+
     /// Closes the connection, and logs `reason`.
     pub(crate) fn evict(&self, reason: &str) {
         self.0.usage.evict(reason);

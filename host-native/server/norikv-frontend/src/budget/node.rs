@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BinaryHeap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::SeqCst};
+use std::time::Duration;
 
 use nori_observe::{Counter, Gauge};
 use parking_lot::{Mutex, MutexGuard};
@@ -165,6 +166,11 @@ impl Usage {
 
     pub(super) fn total(&self) -> usize {
         self.held.total()
+    }
+
+    /// How long the client has left its responses unread.
+    pub(super) fn stalled_for(&self) -> Duration {
+        Duration::from_millis(self.held.stalled_ms(self.node.now_ms()))
     }
 
     pub(super) fn owner(&self) -> MutexGuard<'_, Owner> {

@@ -5,6 +5,7 @@ use std::future::pending;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
 use axum::Router;
 use axum::body::Body;
@@ -58,7 +59,23 @@ impl HttpConnection {
         tokio::select! {
             () = served => {}
             () = self.connection.budget().evicted() => {}
+            () = self.holds_up_stop() => {}
             () = or_never(self.excess.as_deref().map(Excess::expired)) => {}
+        }
+    }
+
+    /// Completes when a stopping node waits for nothing but this client.
+    ///
+    /// The stop ends a watch with a last message, which a stalled client never takes. A frozen client does
+    /// not acknowledge HTTP/2's `GOAWAY` either, so even its idle connection would stay open.
+    async fn holds_up_stop(&self) {
+        let _ = self.stopped.clone().wait_for(|stop| *stop).await;
+        let budget = self.connection.budget();
+        loop {
+            sleep(STOP_GRACE).await;
+            if budget.is_idle() || budget.stalled_for() >= STOP_GRACE / 2 {
+                return;
+            }
         }
     }
 
@@ -221,3 +238,6 @@ pub(super) async fn or_never(future: Option<impl Future<Output = ()>>) {
         None => pending().await,
     }
 }
+
+/// How long a client of a stopping node has to read its last responses.
+const STOP_GRACE: Duration = Duration::from_secs(1);

@@ -18,7 +18,7 @@ use norikv_types::{Applied, ErrorKind};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Notify, mpsc, oneshot};
-use tokio::task::unconstrained;
+use tokio::task::{JoinHandle, unconstrained};
 
 use crate::access::{bearer, closed, closed_with_names};
 use crate::{VERSION, recorder, router, written};
@@ -31,7 +31,8 @@ const GET_KEY: &str = "GET /kv/k HTTP/1.1\r\nhost: x\r\nconnection: close\r\n";
 pub(crate) struct Server {
     pub(crate) address: std::net::SocketAddr,
     meter: Meter,
-    _stop: oneshot::Sender<()>,
+    stop: oneshot::Sender<()>,
+    served: JoinHandle<std::io::Result<()>>,
 }
 
 impl Server {
@@ -51,13 +52,14 @@ impl Server {
             .into_iter()
             .fold(connections, Connections::with_direct);
         let (stop, stopped) = oneshot::channel::<()>();
-        tokio::spawn(connections.serve(listener, router, async move {
+        let served = tokio::spawn(connections.serve(listener, router, async move {
             let _dropped = stopped.await;
         }));
         Self {
             address,
             meter,
-            _stop: stop,
+            stop,
+            served,
         }
     }
 
@@ -158,6 +160,55 @@ async fn silent_and_idle_connections_are_closed() {
     // The first connection has now been silent for longer than the limit for idle connections.
     release.notify_one();
     assert!(rest(&mut in_flight).await.ends_with("at last"));
+}
+
+#[tokio::test]
+async fn stop_waits_for_a_slow_request_but_not_for_stalled_clients() {
+    const HTTP2_PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0";
+    const HTTP2_GET_ROOT: &[u8] = b"\0\0\x06\x01\x05\0\0\0\x01\x82\x86\x84\x01\x01x";
+    let (began, release) = (Arc::new(Notify::new()), Arc::new(Notify::new()));
+    let signals = (Arc::clone(&began), Arc::clone(&release));
+    let slow = get(|| async move {
+        signals.0.notify_one();
+        signals.1.notified().await;
+        "at last"
+    });
+    let endless = get(|| async {
+        let pages = std::iter::repeat_with(|| std::io::Result::Ok(vec![0_u8; 64 << 10]));
+        axum::body::Body::from_stream(futures::stream::iter(pages))
+    });
+    let router = Router::new().route("/", get(|| async { "at once" }));
+    let router = router.route("/slow", slow).route("/endless", endless);
+    let server = Server::start(ConnectionLimits::of_open_files(u64::MAX), router).await;
+
+    let [mut in_flight, mut stalled, mut frozen] = [
+        server.connect().await,
+        server.connect().await,
+        server.connect().await,
+    ];
+    for (stream, path) in [(&mut in_flight, "/slow"), (&mut stalled, "/endless")] {
+        let request = format!("GET {path} HTTP/1.1\r\nhost: x\r\n\r\n");
+        stream.write_all(request.as_bytes()).await.unwrap();
+    }
+    began.notified().await;
+    server.wait_until_holding(64 << 10).await;
+    let request = [HTTP2_PREFACE, HTTP2_GET_ROOT].concat();
+    frozen.write_all(&request).await.unwrap();
+    let mut response = Vec::new();
+    while !String::from_utf8_lossy(&response).contains("at once") {
+        assert!(frozen.read_buf(&mut response).await.unwrap() > 0);
+    }
+
+    drop(server.stop);
+    let stopped = async {
+        // It sends no acknowledgement, so only the server can end this.
+        let _reset_or_closed = frozen.read_to_end(&mut response).await;
+        release.notify_one();
+        assert!(rest(&mut in_flight).await.ends_with("at last"));
+        server.served.await.unwrap().unwrap();
+    };
+    let deadline = Duration::from_secs(30);
+    tokio::time::timeout(deadline, stopped).await.unwrap();
 }
 
 #[tokio::test]
