@@ -15,6 +15,7 @@ use alloc::boxed::Box;
 use alloc::format;
 use core::ops::ControlFlow::Break;
 
+use bytes::Bytes;
 use norikv_placement::Tenant;
 use norikv_protocol::{Failure, Response};
 use norikv_types::{ErrorKind, GroupId, LogIndex, Mono};
@@ -92,6 +93,14 @@ impl Requests {
         let pending = &self.table[id];
         let group = pending.group;
         let limits = &cx.config.limits;
+        let list = |prefix: &Bytes, listing, after: &Option<Bytes>, limit: u32| Query::List {
+            group,
+            prefix: prefix.clone(),
+            listing,
+            after: after.clone(),
+            limit: limit.clamp(1, limits.scan_items_max),
+            bytes_max: share_bytes(limits.scan_bytes_max, 1, cx.router.groups()),
+        };
         let query = match &pending.work {
             Work::Get { key, .. } => Query::Get {
                 group,
@@ -109,28 +118,14 @@ impl Requests {
                 after,
                 limit,
                 ..
-            } => Query::List {
-                group,
-                prefix: prefix.clone(),
-                listing: Box::default(),
-                after: after.clone(),
-                limit: (*limit).clamp(1, limits.scan_items_max),
-                bytes_max: share_bytes(limits.scan_bytes_max, 1, cx.router.groups()),
-            },
+            } => list(prefix, Box::default(), after, *limit),
             Work::List {
                 prefix,
                 listing,
                 after,
                 limit,
                 ..
-            } => Query::List {
-                group,
-                prefix: prefix.clone(),
-                listing: listing.clone(),
-                after: after.clone(),
-                limit: (*limit).clamp(1, limits.scan_items_max),
-                bytes_max: share_bytes(limits.scan_bytes_max, 1, cx.router.groups()),
-            },
+            } => list(prefix, listing.clone(), after, *limit),
             Work::ScanGroups(_) => {
                 self.table.set_stage(id, Stage::Gathering);
                 return Action::Scatter;
@@ -138,14 +133,10 @@ impl Requests {
             Work::ConfirmGroups(_) => return Action::JoinRound,
             Work::Confirm(_) => return Action::Finish(Ok(WorkResult::Confirmed)),
             Work::Visit(_) => return self.read_visit(cx, replicas, id),
-            Work::ListUnlocked(scan) => Query::List {
-                group,
-                prefix: scan.prefix.clone(),
-                listing: Box::new(scan.listing.clone()),
-                after: scan.after.clone(),
-                limit: scan.limit.clamp(1, limits.scan_items_max),
-                bytes_max: share_bytes(limits.scan_bytes_max, 1, cx.router.groups()),
-            },
+            Work::ListUnlocked(scan) => {
+                let listing = Box::new(scan.listing.clone());
+                list(&scan.prefix, listing, &scan.after, scan.limit)
+            }
             Work::ReadGroups(scan) => Query::ScanGroups {
                 groups: scan.groups.clone(),
                 prefix: scan.prefix.clone(),
