@@ -365,6 +365,13 @@ impl Cluster {
             .map(|(_, id)| id)
     }
 
+    /// The voters of `group` according to its leader; none if it has no leader.
+    pub(crate) fn voters(&self, group: GroupId) -> Vec<NodeId> {
+        let replica = |leader| self.status(leader).groups[group.0 as usize].replica.clone();
+        let configuration = self.leader(group).and_then(|id| replica(id)?.configuration);
+        configuration.map_or_else(Vec::new, |configuration| configuration.voters)
+    }
+
     /// Flushes everything that was applied, and tells the node.
     pub(crate) fn flush(&mut self, id: NodeId) {
         let server = self.servers.get_mut(&id).unwrap();

@@ -13,15 +13,6 @@ use crate::cluster::{Cluster, HELLO, put};
 
 const ALL: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 
-fn voters(cluster: &Cluster) -> Vec<NodeId> {
-    let Some(leader) = cluster.leader(HELLO) else {
-        return Vec::new();
-    };
-    let replica = cluster.status(leader).groups[2].replica.clone();
-    let configuration = replica.and_then(|replica| replica.configuration);
-    configuration.map_or_else(Vec::new, |own| own.voters)
-}
-
 fn is_in_doubt(cluster: &Cluster, id: NodeId) -> bool {
     let replica = &cluster.status(id).groups[2].replica;
     replica.as_ref().is_some_and(|replica| replica.in_doubt)
@@ -46,7 +37,7 @@ fn start_in_doubt(cluster: &mut Cluster, id: NodeId) {
 /// Waits until the node votes again and its log is not in doubt.
 fn until_it_votes(cluster: &mut Cluster, id: NodeId) {
     cluster.run_until(Duration::from_secs(20), "third voter", |cluster| {
-        reset(cluster).contains(&id) && !is_in_doubt(cluster, id) && voters(cluster) == ALL
+        reset(cluster).contains(&id) && !is_in_doubt(cluster, id) && cluster.voters(HELLO) == ALL
     });
     cluster.until_ready();
     assert!(!cluster.log(id).kept(HELLO).is_doubtful);
@@ -126,7 +117,7 @@ fn empty_replica_is_invited_again_if_corruption_brings_back_an_earlier_log() {
     cluster.start(victim);
     assert!(!cluster.node(victim).holds(HELLO));
     cluster.until_ready();
-    assert_eq!(voters(&cluster), ALL);
+    assert_eq!(cluster.voters(HELLO), ALL);
     let read = cluster.get(victim, "hello", Consistency::Follower);
     assert_eq!(read.as_deref(), Some("before"));
 }
@@ -178,7 +169,7 @@ fn two_of_five_in_doubt_are_replaced_one_after_the_other() {
         }
         cluster.run_until(Duration::from_secs(30), "five voters", |cluster| {
             let doubted = victim.iter().any(|id| is_in_doubt(cluster, *id));
-            !doubted && voters(cluster).len() == 5
+            !doubted && cluster.voters(HELLO).len() == 5
         });
         let mut replaced = reset(&cluster);
         replaced.sort_unstable();
@@ -235,7 +226,7 @@ fn replica_in_doubt_that_is_removed_stays_removed() {
         cluster.until_ready();
         cluster.put(NodeId(1), "hello", "before");
         let leader = cluster.leader(HELLO).unwrap();
-        let members = voters(&cluster);
+        let members = cluster.voters(HELLO);
         let victim = *members.iter().find(|id| **id != leader).unwrap();
         let spare = (1..=4).map(NodeId).find(|id| !members.contains(id));
         start_in_doubt(&mut cluster, victim);
@@ -256,7 +247,7 @@ fn replica_in_doubt_that_is_removed_stays_removed() {
         });
         cluster.run_for(Duration::from_secs(10));
         assert!(cluster.status(victim).groups[2].replica.is_none());
-        assert!(!voters(&cluster).contains(&victim));
+        assert!(!cluster.voters(HELLO).contains(&victim));
         cluster.until_ready();
     }
 }
@@ -287,7 +278,7 @@ fn a_replica_on_an_old_copy_of_its_disk_is_made_a_learner_and_replaced() {
             rejoin.unwrap().clone(),
         ];
         assert!(steps.map(position).is_sorted());
-        assert_eq!(voters(&cluster), ALL);
+        assert_eq!(cluster.voters(HELLO), ALL);
         let read = cluster.get(node, "hello", Consistency::StaleOk);
         assert_eq!(read.as_deref(), Some("new"));
     }

@@ -31,12 +31,6 @@ fn awaited(cluster: &Cluster, id: NodeId) -> Option<Vec<NodeId>> {
     })
 }
 
-fn voters(cluster: &Cluster) -> Vec<NodeId> {
-    let leader = cluster.leader(HELLO).unwrap();
-    let replica = cluster.status(leader).groups[2].replica.clone().unwrap();
-    replica.configuration.unwrap().voters
-}
-
 const ALL: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 
 #[test]
@@ -154,7 +148,7 @@ fn a_disk_that_is_lost_during_the_founding_does_not_stop_it() {
         cluster.until_ready();
         cluster.put(NodeId(1), "hello", "world");
         cluster.run_until(Duration::from_secs(10), "three voters", |cluster| {
-            cluster.leader(HELLO).is_some() && voters(cluster) == ALL
+            cluster.leader(HELLO).is_some() && cluster.voters(HELLO) == ALL
         });
     }
 }
@@ -200,7 +194,7 @@ fn majority_founds_the_cluster_if_initial_cluster_is_new() {
     assert_eq!(standing(&cluster, NodeId(3)), BootstrapRole::Joined);
     cluster.run_until(Duration::from_secs(10), "a third replica", |cluster| {
         let replica = &cluster.status(NodeId(3)).groups[2].replica;
-        replica.is_some() && voters(cluster) == ALL
+        replica.is_some() && cluster.voters(HELLO) == ALL
     });
 }
 
@@ -378,7 +372,7 @@ fn an_initial_node_that_never_came_is_replaced_or_joins_late() {
             map::change(&mut cluster, NodeId(1), MapChange::Remove(NodeId(3))).unwrap();
         }
         cluster.run_for(map::SOON * 2);
-        assert_eq!(voters(&cluster), [NodeId(1), NodeId(2), third]);
+        assert_eq!(cluster.voters(HELLO), [NodeId(1), NodeId(2), third]);
         cluster.kill(NodeId(1));
         map::change(&mut cluster, third, MapChange::Pause(true)).unwrap();
     }

@@ -10,7 +10,7 @@ use norikv_types::NodeId;
 
 use crate::cluster::{Cluster, HELLO, put, written};
 use crate::map::{running, until_known, until_placed};
-use crate::round_trips::voters;
+use crate::round_trips::holders;
 
 /// A cluster whose groups sleep.
 fn asleep(nodes: u64, seed: u64) -> Cluster {
@@ -169,7 +169,7 @@ fn node_without_a_replica_does_not_return_to_a_silent_leader() {
         cluster.until_ready();
         cluster.run_for(Duration::from_secs(1));
         let leader = cluster.leader(HELLO).unwrap();
-        let holders = voters(&cluster, HELLO);
+        let holders = holders(&cluster, HELLO);
         let at = (1..=5).map(NodeId).find(|node| !holders.contains(node));
         let follower = holders.into_iter().find(|node| *node != leader);
         // No connection ends, and a paused voter delays the election for many retries.

@@ -34,15 +34,8 @@ fn change(
     })
 }
 
-/// The voters of the group, according to its leader.
-fn voters(cluster: &Cluster) -> Vec<NodeId> {
-    let leader = cluster.leader(HELLO).unwrap();
-    let replica = cluster.status(leader).groups[2].replica.clone().unwrap();
-    replica.configuration.unwrap().voters
-}
-
 fn non_voter(cluster: &Cluster) -> NodeId {
-    let voters = voters(cluster);
+    let voters = cluster.voters(HELLO);
     let mut all = cluster.servers.keys().copied();
     all.find(|id| !voters.contains(id)).unwrap()
 }
@@ -65,7 +58,7 @@ fn until_erased(cluster: &mut Cluster, id: NodeId) {
 
 fn assert_converged(cluster: &mut Cluster) {
     cluster.run_for(Duration::from_secs(2));
-    let voters = voters(cluster);
+    let voters = cluster.voters(HELLO);
     let states: Vec<_> = voters
         .iter()
         .map(|id| cluster.servers[id].storage.state(HELLO))
@@ -78,7 +71,7 @@ fn assert_converged(cluster: &mut Cluster) {
 fn a_replica_is_added_and_another_removed_and_nothing_is_lost() {
     for seed in 0..10 {
         let mut cluster = four_node_cluster(seed);
-        let (old, new) = (voters(&cluster), non_voter(&cluster));
+        let (old, new) = (cluster.voters(HELLO), non_voter(&cluster));
         cluster.put(NodeId(1), "hello", "before");
         let replicas = change(&mut cluster, NodeId(1), &[new], &[]).unwrap();
         assert_eq!(replicas.voters, [1, 2, 3, 4].map(NodeId));
@@ -112,7 +105,7 @@ fn a_replica_is_replaced_in_one_change_by_a_snapshot() {
             config.snapshot.chunk_bytes = 64;
         });
         cluster.until_ready();
-        let (old, new) = (voters(&cluster), non_voter(&cluster));
+        let (old, new) = (cluster.voters(HELLO), non_voter(&cluster));
         for n in 0..60 {
             cluster.put(NodeId(1), "hello", &format!("{n}"));
         }
@@ -138,7 +131,7 @@ fn a_replica_is_replaced_in_one_change_by_a_snapshot() {
 fn removed_replica_stays_removed_after_restart_and_can_be_added_again() {
     for seed in 0..5 {
         let mut cluster = four_node_cluster(seed);
-        let (old, new) = (voters(&cluster), non_voter(&cluster));
+        let (old, new) = (cluster.voters(HELLO), non_voter(&cluster));
         cluster.put(NodeId(1), "hello", "1");
         let gone = old[0];
         change(&mut cluster, NodeId(1), &[new], &[gone]).unwrap();
@@ -166,7 +159,7 @@ fn removed_replica_stays_removed_after_restart_and_can_be_added_again() {
 fn replica_removed_during_a_partition_is_erased_afterwards() {
     for seed in 0..10 {
         let mut cluster = four_node_cluster(seed);
-        let (old, new) = (voters(&cluster), non_voter(&cluster));
+        let (old, new) = (cluster.voters(HELLO), non_voter(&cluster));
         let gone = old[(seed % 3) as usize];
         let at = old[((seed + 1) % 3) as usize];
         cluster.put(at, "hello", "1");
@@ -186,7 +179,7 @@ fn replica_removed_during_a_partition_is_erased_afterwards() {
 fn removed_replica_with_an_uncommitted_configuration_is_erased() {
     for seed in 0..10 {
         let mut cluster = four_node_cluster(seed);
-        let (old, new) = (voters(&cluster), non_voter(&cluster));
+        let (old, new) = (cluster.voters(HELLO), non_voter(&cluster));
         let leader = cluster.leader(HELLO).unwrap();
         let gone = old.into_iter().find(|id| *id != leader).unwrap();
         let admin = Admin::ChangeReplicas {
@@ -251,7 +244,7 @@ fn node_without_a_replica_skips_a_peer_that_died_before_it_started() {
     let asks = non_voter(&cluster);
     cluster.put(asks, "hello", "1");
     // The first one that the plan names.
-    let dead = voters(&cluster)[0];
+    let dead = cluster.voters(HELLO)[0];
     cluster.kill(asks);
     cluster.kill(dead);
     cluster.run_for(Duration::from_secs(5));
@@ -265,7 +258,7 @@ fn node_without_a_replica_skips_a_peer_that_died_before_it_started() {
 fn a_removal_that_a_crash_interrupts_is_completed_at_the_next_start() {
     for seed in 0..20 {
         let mut cluster = four_node_cluster(seed);
-        let (old, new) = (voters(&cluster), non_voter(&cluster));
+        let (old, new) = (cluster.voters(HELLO), non_voter(&cluster));
         cluster.put(NodeId(1), "hello", "1");
         let gone = old[0];
         let replicas = change(&mut cluster, new, &[new], &[gone]).unwrap();
@@ -283,7 +276,7 @@ fn a_removal_that_a_crash_interrupts_is_completed_at_the_next_start() {
 fn membership_change_completes_under_a_new_leader() {
     for seed in 0..10 {
         let mut cluster = four_node_cluster(seed);
-        let (old, new) = (voters(&cluster), non_voter(&cluster));
+        let (old, new) = (cluster.voters(HELLO), non_voter(&cluster));
         cluster.put(NodeId(1), "hello", "1");
         let leader = cluster.leader(HELLO).unwrap();
         let gone = *old.iter().find(|id| **id != leader).unwrap();
@@ -298,7 +291,7 @@ fn membership_change_completes_under_a_new_leader() {
         cluster.run_for(Duration::from_secs(1));
         cluster.start(leader);
         assert!(cluster.finish(request).is_ok());
-        let voters = voters(&cluster);
+        let voters = cluster.voters(HELLO);
         assert!(voters.contains(&new) && !voters.contains(&gone));
         until_erased(&mut cluster, gone);
         assert_converged(&mut cluster);
@@ -423,7 +416,7 @@ fn a_leader_hands_over_to_another_voter_while_writes_go_on() {
     for seed in 0..10 {
         let mut cluster = four_node_cluster(seed);
         for n in 0..6 {
-            let voters = voters(&cluster);
+            let voters = cluster.voters(HELLO);
             let to = voters[(seed as usize + n) % 3];
             let at = NodeId(1 + (seed + n as u64) % 4);
             let write = cluster.begin(
@@ -471,7 +464,7 @@ fn impossible_membership_change_fails_with_a_reason() {
     assert!(failure.message.contains('9'), "{failure}");
     let failure = change(&mut cluster, NodeId(1), &[], &[]).unwrap_err();
     assert_eq!(failure.kind, ErrorKind::Invalid);
-    let all = voters(&cluster);
+    let all = cluster.voters(HELLO);
     let failure = change(&mut cluster, NodeId(1), &[], &all).unwrap_err();
     assert_eq!(failure.kind, ErrorKind::Invalid);
     assert!(failure.message.contains("no voter"), "{failure}");
@@ -534,7 +527,11 @@ fn replica_is_erased_after_a_slow_read_of_an_expired_value() {
         cluster.input(id, Input::Wall(WallMs(1_000_000)));
     }
     let leader = cluster.leader(HELLO).unwrap();
-    let leaving = *voters(&cluster).iter().find(|id| **id != leader).unwrap();
+    let leaving = *cluster
+        .voters(HELLO)
+        .iter()
+        .find(|id| **id != leader)
+        .unwrap();
     let put = Call::Put(Put::new("hello".into(), "v".into()).with_expiry(Expiry::AfterMs(500)));
     cluster.call(leader, put).unwrap();
     cluster.run_for(Duration::from_millis(600));

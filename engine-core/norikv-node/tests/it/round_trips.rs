@@ -30,7 +30,7 @@ fn distant(mut cluster: Cluster) -> Cluster {
     cluster
 }
 
-pub(crate) fn voters(cluster: &Cluster, group: GroupId) -> Vec<NodeId> {
+pub(crate) fn holders(cluster: &Cluster, group: GroupId) -> Vec<NodeId> {
     let nodes = cluster.servers.keys().copied();
     Vec::from_iter(
         nodes.filter(|node| cluster.is_running(*node) && cluster.node(*node).holds(group)),
@@ -85,11 +85,11 @@ fn get_takes_one_round_trip_beside_reads_of_a_lost_group() {
     let mut cluster = distant(Cluster::with(5, 2, |config| {
         (config.replication, config.version_max) = (3, CLUSTER_VERSION_MAX);
     }));
-    let (leader, spared) = (cluster.leader(HELLO).unwrap(), voters(&cluster, HELLO));
+    let (leader, spared) = (cluster.leader(HELLO).unwrap(), holders(&cluster, HELLO));
     let killed = Vec::from_iter((1..=5).map(NodeId).filter(|node| !spared.contains(node)));
     let at = (0..8)
-        .map(|group| voters(&cluster, GroupId(group)))
-        .filter(|voters| killed.iter().all(|node| voters.contains(node)))
+        .map(|group| holders(&cluster, GroupId(group)))
+        .filter(|holders| killed.iter().all(|node| holders.contains(node)))
         .flatten()
         .find(|node| spared.contains(node) && *node != leader)
         .expect("a follower also has a replica of a group that will be lost");
