@@ -5,7 +5,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use cargo_metadata::MetadataCommand;
 use xshell::{Shell, cmd};
 
 use super::links::{self, Links};
@@ -21,8 +20,7 @@ pub(super) const PAGE: &str = "rustdoc.md";
 /// The `nori-*` crates, and the crate of their shared types. The server's crates are left out: checking
 /// their dependencies takes minutes.
 pub(super) fn crates(shell: &Shell) -> Result<Crates> {
-    let mut command = MetadataCommand::new();
-    let metadata = command.current_dir(shell.current_dir()).no_deps().exec()?;
+    let metadata = crate::artifacts::workspace(shell)?;
     let mut crates = Crates::new();
     for package in &metadata.packages {
         if package.name.starts_with("nori-") || package.name.as_str() == "norikv-types" {
