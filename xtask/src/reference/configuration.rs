@@ -181,7 +181,7 @@ const LATE_DEFAULTS: [(&str, &str); 19] = [
     ("weight", "`100`"),
     (
         "tuning.memory",
-        "three quarters of a cgroup's limit, or else [a quarter of the machine's](../operate/capacity.md#memory)",
+        "three quarters of a cgroup's limit, or else a quarter of the machine's",
     ),
     ("tuning.memtable_bytes", "`33554432` (32 MiB)"),
     ("tuning.wal_segment_bytes", "`67108864` (64 MiB)"),

@@ -58,7 +58,7 @@ pub(super) const HTTP: Page = Page {
         ("/incr/", &[Then("holds visits 2")]),
         ("?key=..", &[Then("holds .. v")]),
         ("/txn", &[Then("holds alice 90 && holds bob 10")]),
-        ("/get?", &[OtherNumbers]),
+        ("$HTTP/get", &[OtherNumbers]),
         ("/batch", &[OtherNumbers, Then("holds a 1")]),
         (
             "[advertise]",
@@ -108,7 +108,10 @@ pub(super) const IMPORT_EXPORT: Page = Page {
             &[Then("said $(cat users.ndjson)")],
         ),
         ("customer:", &[Then("holds customer:7 $(cat users.ndjson)")]),
-        ("--snapshot", &[Then("grep -q user:7 users.tsv")]),
+        (
+            "export users.tsv --prefix",
+            &[Then("grep -q user:7 users.tsv")],
+        ),
     ],
     prose: &[],
 };
@@ -140,8 +143,8 @@ pub(super) const EVERYDAY: Page = Page {
             )],
         ),
         ("norikv txn", &[Then("holds job/done/7 'resize, started'")]),
-        ("--atomic", &[OtherNumbers]),
-        ("--snapshot", &[OtherNumbers]),
+        ("get job/count", &[OtherNumbers]),
+        ("scan job/", &[OtherNumbers]),
         (
             "watch session:",
             &[
@@ -179,7 +182,7 @@ pub(super) const RECIPES: Page = Page {
     scene: APPLICATION,
     notes: &[
         (
-            "--snapshot",
+            "scan account/",
             &[OtherNumbers, Then("holds account/alice 90")],
         ),
         (
