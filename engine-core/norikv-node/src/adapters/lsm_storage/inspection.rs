@@ -49,21 +49,25 @@ impl Inner {
         groups.retain(|group| self.replica(*group).check_usable(*group).is_ok());
         let mut inspected = Inspected::default();
         let mut first_holders = Vec::new();
-        for (position, check) in (0..).zip(&inspection.checks) {
-            let covered = match &check.keys {
+        // A view locks the table of every group, so several checks share one.
+        let firsts = (0..).step_by(CHECKS_PER_VIEW);
+        for (first, checks) in firsts.zip(inspection.checks.chunks(CHECKS_PER_VIEW)) {
+            let covered = Vec::from_iter(checks.iter().map(|check| match &check.keys {
                 KeySet::Range(bounds) => Covered::Range(&[], Some(bounds)),
                 KeySet::Keys(keys) => Covered::Keys(keys),
-            };
-            let (view, holders, _) = self.view_with_locks(&groups, covered, false)?;
-            let is_locked = !holders.is_empty();
-            #[cfg(feature = "mutants")]
-            let is_locked = is_locked && !mutants::validation_ignores_locks();
-            if is_locked || self.has_changed(&view, &groups, check, may_wait)? {
-                inspected.conflicts.push(position);
+            }));
+            let (view, mut holders) = self.view_with_locks_of_each(&groups, &covered)?;
+            for ((position, check), holders) in (first..).zip(checks).zip(&holders) {
+                let is_locked = !holders.is_empty();
+                #[cfg(feature = "mutants")]
+                let is_locked = is_locked && !mutants::validation_ignores_locks();
+                if is_locked || self.has_changed(&view, &groups, check, may_wait)? {
+                    inspected.conflicts.push(position);
+                }
             }
-            if position == 0 {
-                describe(view, &groups, &holders, inspection, &mut inspected)?;
-                first_holders = holders;
+            if first == 0 {
+                first_holders = holders.swap_remove(0);
+                describe(view, &groups, &first_holders, inspection, &mut inspected)?;
             }
         }
         let result = WorkResult::Inspected(inspected.into());
@@ -205,6 +209,8 @@ fn since_of(check: &Check, group: GroupId) -> Option<LogIndex> {
     find(&check.since, group, |(group, _)| *group).map(|(_, since)| *since)
 }
 
+/// Bounds how long applies wait for their lock tables, and the memory of the locks that are found.
+const CHECKS_PER_VIEW: usize = 16;
 /// More would delay the node's thread.
 const QUICK_CHECKS_MAX: usize = 16;
 const QUICK_ENTRIES_MAX: u64 = 1_024;

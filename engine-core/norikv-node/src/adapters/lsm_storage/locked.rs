@@ -3,6 +3,7 @@
 //! **Invariant: a read reports every lock of its view that blocks it.** The node decides whether the
 //! read waits.
 
+use alloc::vec;
 use alloc::vec::Vec;
 
 use norikv_protocol::Holder;
@@ -77,6 +78,42 @@ impl Inner {
         covered: Covered<'_>,
         waits_for_read_locks: bool,
     ) -> Result<(LsmView<'a>, Vec<Holder>, LogIndex), PortError> {
+        let (mut holders, mut last_lock) = (Vec::new(), LogIndex(0));
+        let claims_in = |table: &LockTable| (table.claims(covered), table.last_lock());
+        let view = self.view_with_tables(groups, claims_in, |view, group, (claims, last)| {
+            last_lock = last;
+            add_holders(view, group, claims, waits_for_read_locks, &mut holders)
+        })?;
+        Ok((view, holders, last_lock))
+    }
+
+    /// One view, and for each of `checks` the locks that block a read of its keys.
+    pub(super) fn view_with_locks_of_each<'a>(
+        &'a self,
+        groups: &'a [GroupId],
+        checks: &[Covered<'_>],
+    ) -> Result<(LsmView<'a>, Vec<Vec<Holder>>), PortError> {
+        let mut holders = vec![Vec::new(); checks.len()];
+        let claims_in = |table: &LockTable| {
+            let claims = checks.iter().map(|covered| table.claims(*covered));
+            Vec::from_iter(claims.enumerate().filter(|(_, claims)| !claims.is_empty()))
+        };
+        let view = self.view_with_tables(groups, claims_in, |view, group, claims| {
+            claims.into_iter().try_for_each(|(position, claims)| {
+                add_holders(view, group, claims, false, &mut holders[position])
+            })
+        })?;
+        Ok((view, holders))
+    }
+
+    /// Takes a view, and lets `read` see each group's lock table as of that view. `visit` gets the results
+    /// once the tables are released, so it may use the disk.
+    fn view_with_tables<'a, T>(
+        &'a self,
+        groups: &'a [GroupId],
+        read: impl Fn(&LockTable) -> T,
+        mut visit: impl FnMut(&LsmView<'_>, GroupId, T) -> Result<(), PortError>,
+    ) -> Result<LsmView<'a>, PortError> {
         for &group in groups {
             self.replica(group).check_usable(group)?;
         }
@@ -85,24 +122,20 @@ impl Inner {
         let first = tables.next();
         let others = Vec::from_iter(tables);
         let view = self.view(groups);
-        let claims_in = |table: &LockTable| (table.claims(covered), table.last_lock());
         let tables = first.into_iter().chain(others);
-        let mut known = tables.map(|table| table.is_loaded().then(|| claims_in(&table)));
+        let mut known = tables.map(|table| table.is_loaded().then(|| read(&table)));
         let first = known.next();
         let others = Vec::from_iter(known);
-        let mut holders = Vec::new();
-        let mut last_lock = LogIndex(0);
         for (&group, known) in groups.iter().zip(first.into_iter().chain(others)) {
-            let claims;
-            (claims, last_lock) = if let Some(known) = known {
+            let found = if let Some(known) = known {
                 known
             } else {
                 let applied = view.group(group)?.record.applied.index;
-                claims_in(&LockTable::load(&view, group, applied)?)
+                read(&LockTable::load(&view, group, applied)?)
             };
-            add_holders(&view, group, claims, waits_for_read_locks, &mut holders)?;
+            visit(&view, group, found)?;
         }
-        Ok((view, holders, last_lock))
+        Ok(view)
     }
 }
 

@@ -462,6 +462,7 @@ mod digests;
 mod endings;
 mod in_memory;
 mod indexes;
+mod inspections;
 mod repair;
 mod snapshots;
 mod space;
