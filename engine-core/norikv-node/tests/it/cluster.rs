@@ -365,11 +365,15 @@ impl Cluster {
             .map(|(_, id)| id)
     }
 
-    /// The voters of `group` according to its leader; none if it has no leader.
+    /// The voters of `group` according to its leader, which must exist.
     pub(crate) fn voters(&self, group: GroupId) -> Vec<NodeId> {
-        let replica = |leader| self.status(leader).groups[group.0 as usize].replica.clone();
-        let configuration = self.leader(group).and_then(|id| replica(id)?.configuration);
-        configuration.map_or_else(Vec::new, |configuration| configuration.voters)
+        self.voters_if_led(group).expect("the group has a leader")
+    }
+
+    pub(crate) fn voters_if_led(&self, group: GroupId) -> Option<Vec<NodeId>> {
+        let status = self.status(self.leader(group)?);
+        let replica = status.groups[group.0 as usize].replica.clone()?;
+        Some(replica.configuration?.voters)
     }
 
     /// Flushes everything that was applied, and tells the node.

@@ -37,7 +37,9 @@ fn start_in_doubt(cluster: &mut Cluster, id: NodeId) {
 /// Waits until the node votes again and its log is not in doubt.
 fn until_it_votes(cluster: &mut Cluster, id: NodeId) {
     cluster.run_until(Duration::from_secs(20), "third voter", |cluster| {
-        reset(cluster).contains(&id) && !is_in_doubt(cluster, id) && cluster.voters(HELLO) == ALL
+        reset(cluster).contains(&id)
+            && !is_in_doubt(cluster, id)
+            && cluster.voters_if_led(HELLO) == Some(ALL.into())
     });
     cluster.until_ready();
     assert!(!cluster.log(id).kept(HELLO).is_doubtful);
@@ -169,7 +171,10 @@ fn two_of_five_in_doubt_are_replaced_one_after_the_other() {
         }
         cluster.run_until(Duration::from_secs(30), "five voters", |cluster| {
             let doubted = victim.iter().any(|id| is_in_doubt(cluster, *id));
-            !doubted && cluster.voters(HELLO).len() == 5
+            !doubted
+                && cluster
+                    .voters_if_led(HELLO)
+                    .is_some_and(|voters| voters.len() == 5)
         });
         let mut replaced = reset(&cluster);
         replaced.sort_unstable();
