@@ -13,6 +13,7 @@
 
 mod authority;
 mod corked;
+mod cutoff;
 mod framing;
 mod host;
 mod http;

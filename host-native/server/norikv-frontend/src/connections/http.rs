@@ -1,11 +1,9 @@
 //! Serves one connection of the HTTP port.
 
 use std::convert::Infallible;
-use std::future::pending;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
 
 use axum::Router;
 use axum::body::Body;
@@ -22,6 +20,7 @@ use tokio_util::either::Either;
 
 use super::authority::AuthorityRepair;
 use super::corked::Corked;
+use super::cutoff::{cutoff, or_never};
 use super::framing::Framing;
 use super::lingering::Unread;
 use super::overflow::Excess;
@@ -58,24 +57,7 @@ impl HttpConnection {
         };
         tokio::select! {
             () = served => {}
-            () = self.connection.budget().evicted() => {}
-            () = self.holds_up_stop() => {}
-            () = or_never(self.excess.as_deref().map(Excess::expired)) => {}
-        }
-    }
-
-    /// Completes when a stopping node waits for nothing but this client.
-    ///
-    /// The stop ends a watch with a last message, which a stalled client never takes. A frozen client does
-    /// not acknowledge HTTP/2's `GOAWAY` either, so even its idle connection would stay open.
-    async fn holds_up_stop(&self) {
-        let _ = self.stopped.clone().wait_for(|stop| *stop).await;
-        let budget = self.connection.budget();
-        loop {
-            sleep(STOP_GRACE).await;
-            if budget.is_idle() || budget.stalled_for() >= STOP_GRACE / 2 {
-                return;
-            }
+            () = cutoff(&self.connection, self.excess.as_deref(), self.stopped.clone()) => {}
         }
     }
 
@@ -231,13 +213,3 @@ fn head_bytes<B>(request: &Request<B>) -> usize {
     let headers = headers.map(|(name, value)| name.as_str().len() + value.len());
     target.map_or(0, |target| target.as_str().len()) + headers.sum::<usize>()
 }
-
-pub(super) async fn or_never(future: Option<impl Future<Output = ()>>) {
-    match future {
-        Some(future) => future.await,
-        None => pending().await,
-    }
-}
-
-/// How long a client of a stopping node has to read its last responses.
-const STOP_GRACE: Duration = Duration::from_secs(1);

@@ -26,6 +26,8 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::Sleep;
 
+use super::cutoff::Progress;
+
 /// Whether the last request on a connection was answered before its body was read.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Unread(Arc<AtomicBool>);
@@ -43,6 +45,7 @@ pub(super) struct TrackedBody {
 pub(super) struct Lingering {
     stream: TcpStream,
     unread: Unread,
+    progress: Progress,
     deadline: Option<Pin<Box<Sleep>>>,
 }
 
@@ -77,10 +80,11 @@ impl Unread {
 }
 
 impl Lingering {
-    pub(super) fn new(stream: TcpStream, unread: Unread) -> Self {
+    pub(super) fn new(stream: TcpStream, unread: Unread, progress: Progress) -> Self {
         Self {
             stream,
             unread,
+            progress,
             deadline: None,
         }
     }
@@ -146,7 +150,9 @@ impl AsyncWrite for Lingering {
         cx: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(cx, bytes)
+        let written = ready!(Pin::new(&mut self.stream).poll_write(cx, bytes));
+        self.progress.note();
+        Poll::Ready(written)
     }
 
     fn poll_write_vectored(
@@ -154,7 +160,9 @@ impl AsyncWrite for Lingering {
         cx: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(cx, slices)
+        let written = ready!(Pin::new(&mut self.stream).poll_write_vectored(cx, slices));
+        self.progress.note();
+        Poll::Ready(written)
     }
 
     fn is_write_vectored(&self) -> bool {

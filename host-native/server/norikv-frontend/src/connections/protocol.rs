@@ -11,10 +11,10 @@ use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio_util::either::Either;
 
-use super::http::or_never;
+use super::cutoff::cutoff;
 use super::lingering::Unread;
 use super::operators::Operators;
-use super::overflow::{Excess, Overflow};
+use super::overflow::Overflow;
 use super::rejection::LogThrottle;
 use super::unauthenticated::{ClientConnection, UnauthenticatedSlots};
 use super::{ConnectionLimits, Connections, accept, tls};
@@ -74,6 +74,7 @@ impl Connections {
             let (protocol, ended) = (Arc::clone(&protocol), all_ended.subscribe());
             let mut stopped = stopped.clone();
             tokio::spawn(async move {
+                let cutoff = cutoff(&connection, excess.as_deref(), stopped.clone());
                 let served = async {
                     let unread = Unread::always();
                     let opened = tls::open(stream, &unread, tls.as_ref(), &connection);
@@ -98,8 +99,7 @@ impl Connections {
                 };
                 tokio::select! {
                     () = served => {}
-                    () = connection.budget().evicted() => {}
-                    () = or_never(excess.as_deref().map(Excess::expired)) => {}
+                    () = cutoff => {}
                 }
                 connection.place.leave();
                 drop(ended);

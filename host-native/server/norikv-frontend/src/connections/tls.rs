@@ -119,12 +119,13 @@ pub(super) async fn open(
     tls: Option<&Tls>,
     connection: &ClientConnection,
 ) -> io::Result<Stream> {
+    let wrap = |stream| Lingering::new(stream, unread.clone(), connection.progress.clone());
     let Some(tls) = tls else {
-        return Ok(Either::Left(Lingering::new(stream, unread.clone())));
+        return Ok(Either::Left(wrap(stream)));
     };
     let mut first = [0];
     let is_tls = stream.peek(&mut first).await? == 1 && first == HANDSHAKE;
-    let stream = Lingering::new(stream, unread.clone());
+    let stream = wrap(stream);
     if !is_tls {
         return Ok(Either::Left(stream));
     }

@@ -17,6 +17,7 @@ use norikv_protocol::Failure;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
+use super::cutoff::Progress;
 use super::places::Place;
 use super::reconnect::Reconnect;
 use super::tls::ClientCertificate;
@@ -44,6 +45,7 @@ pub struct ClientConnection {
     /// The slot of its handshake, which its first authorised request releases early.
     slot: Arc<Mutex<Option<OwnedSemaphorePermit>>>,
     pub(super) place: Place,
+    pub(super) progress: Progress,
     pub(crate) responses: Arc<Responses>,
     /// Set during the handshake, if the client presents one.
     pub(crate) certificate: OnceLock<ClientCertificate>,
@@ -65,6 +67,7 @@ impl UnauthenticatedSlots {
             address: network(address),
             slot: Arc::default(),
             place,
+            progress: Progress::default(),
             responses,
             certificate: OnceLock::new(),
             reconnect: Reconnect::default(),

@@ -6,11 +6,13 @@ use std::time::{Duration, Instant};
 use axum::routing::{get, put};
 use axum::{Extension, Router};
 use futures::FutureExt;
-use futures::future::join_all;
+use futures::future::{BoxFuture, join_all};
 use nori_observe::{Meter, Sample, Value};
 use norikv_api::ErrorBody;
 use norikv_frontend::fake::{self, FakeNode};
-use norikv_frontend::{ClientConnection, ConnectionLimits, Connections, DirectApi, Port};
+use norikv_frontend::{
+    Client, ClientConnection, ConnectionLimits, Connections, DirectApi, Port, Protocol,
+};
 use norikv_protocol::Response;
 use norikv_transport_grpc::Grpc;
 use norikv_transport_http::Http;
@@ -209,6 +211,31 @@ async fn stop_waits_for_a_slow_request_but_not_for_stalled_clients() {
     };
     let deadline = Duration::from_secs(30);
     tokio::time::timeout(deadline, stopped).await.unwrap();
+}
+
+#[tokio::test]
+async fn stop_does_not_wait_for_an_idle_client_of_another_protocol() {
+    struct Greeter;
+    impl Protocol for Greeter {
+        fn serve(&self, mut client: Client) -> BoxFuture<'_, ()> {
+            Box::pin(async move {
+                client.stream.write_u8(1).await.unwrap();
+                let _closed = client.stream.read_u8().await;
+            })
+        }
+    }
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let address = listener.local_addr().unwrap();
+    let limits = ConnectionLimits::of_open_files(u64::MAX);
+    let connections = Connections::new(limits, &Meter::new()).unwrap();
+    let (stop, stopped) = oneshot::channel::<()>();
+    let served = tokio::spawn(connections.serve_protocol(listener, Greeter, stopped.map(drop)));
+    let mut idle = TcpStream::connect(address).await.unwrap();
+    idle.read_u8().await.unwrap();
+
+    drop(stop);
+    let stopped = tokio::time::timeout(Duration::from_secs(30), served);
+    stopped.await.unwrap().unwrap();
 }
 
 #[tokio::test]
