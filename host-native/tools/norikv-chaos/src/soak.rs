@@ -14,6 +14,7 @@
 mod clients;
 mod faults;
 mod ledger;
+mod long_scan;
 mod monitor;
 mod namespaces;
 mod plot;
@@ -127,6 +128,7 @@ pub async fn soak(options: &SoakOptions, progress: &(dyn Fn(&str) + Sync)) -> Re
         progress,
     };
     let mut workloads = workloads::spawn(&clients, &namespaces, dataset, &mut prng);
+    workloads.spawn(long_scan::run(Arc::clone(&clients), options.duration));
     let outcome = tokio::select! {
         steady_from = phases.run(&mut prng) => steady_from,
         error = monitor.run() => Err(error),

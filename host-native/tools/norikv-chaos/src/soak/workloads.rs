@@ -115,13 +115,12 @@ async fn registry(clients: Arc<Clients>) -> Never {
 
 /// Appends at the tail and deletes at the head, so every scan begins with all earlier tombstones.
 async fn queue(clients: Arc<Clients>) -> Never {
-    let key = |index: u64| format!("queue/{index:010}");
     let mut pace = pace(2);
     for tail in 0_u64.. {
         pace.tick().await;
-        clients.put(&key(tail), 1_000, None).await?;
+        clients.put(&queue_key(tail), 1_000, None).await?;
         if let Some(head) = tail.checked_sub(QUEUE_LENGTH) {
-            clients.delete(&key(head)).await?;
+            clients.delete(&queue_key(head)).await?;
         }
         if tail % 4 == 0 {
             clients.check_prefix("queue/").await?;
@@ -182,6 +181,10 @@ async fn bulk_loads(clients: Arc<Clients>, dataset: Dataset) -> Never {
     unreachable!("the counter does not overflow");
 }
 
+pub(super) fn queue_key(index: u64) -> String {
+    format!("queue/{index:010}")
+}
+
 fn cold_key(index: u64) -> String {
     format!("cold/{index:08}")
 }
@@ -193,7 +196,7 @@ pub(super) fn pace(per_second: u32) -> Interval {
 }
 
 const SMALL_BYTES: usize = 200;
-const QUEUE_LENGTH: u64 = 20;
+pub(super) const QUEUE_LENGTH: u64 = 20;
 /// A range delete visits every group, so small ranges would make the load much heavier.
 const BULK_KEYS_MIN: u64 = 128;
 const HOT_KEYS: u64 = 32;

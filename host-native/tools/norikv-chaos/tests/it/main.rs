@@ -302,6 +302,7 @@ fn short_soak_injects_every_fault_and_plots_every_resource() {
         "gets",
         "watch events",
         "watch checks",
+        "long scans",
     ] {
         assert!(
             report["counts"][kind].as_u64() > Some(0),
