@@ -29,7 +29,7 @@ pub use self::feed::{
     CloseReason, Encode, Encoded, Feed, FeedLimits, FeedOutput, Notice, ReadId, Run, StreamId,
     Watch, WatcherId,
 };
-pub use self::keys::{Event, KeyRange, KeyValue, Position};
+pub use self::keys::{Event, KeyRange, KeyValue, Position, key_after};
 pub use self::name::{InvalidName, Name};
 pub use self::range::{Range, RangePage, Sort, SortTarget};
 pub use self::request::{Action, Changes, Load, Read, Request, Settings, Write};

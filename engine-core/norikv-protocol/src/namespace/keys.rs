@@ -189,7 +189,8 @@ impl Event {
 }
 
 /// The lowest key above `key`.
-pub(super) fn key_after(key: &[u8]) -> Bytes {
+#[must_use]
+pub fn key_after(key: &[u8]) -> Bytes {
     [key, &[0]].concat().into()
 }
 

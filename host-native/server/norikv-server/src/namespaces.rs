@@ -20,7 +20,7 @@ pub(crate) use self::digest::Digest;
 pub(crate) use self::history::keeping_history;
 pub(crate) use self::import::{Import, Imported};
 pub(crate) use self::listing::{list, occupied};
-pub(crate) use self::pages::{Pages, key_after};
+pub(crate) use self::pages::Pages;
 
 /// The namespace `name`, if it exists.
 pub(crate) async fn look_up(client: &Client, name: &Name) -> Result<Option<NamespaceBody>> {

@@ -1,8 +1,8 @@
 //! Reads the keys of a namespace at one revision.
 
-use bytes::Bytes;
 use norikv_api::namespaces::{KeyValueBody, KeysQuery, Name};
 use norikv_client::{Client, Error};
+use norikv_protocol::namespace::key_after;
 
 use super::Digest;
 
@@ -42,9 +42,4 @@ impl<'a> Pages<'a> {
         }
         Ok(digest)
     }
-}
-
-/// The lowest key above `key`.
-pub(crate) fn key_after(key: &[u8]) -> Bytes {
-    [key, &[0]].concat().into()
 }

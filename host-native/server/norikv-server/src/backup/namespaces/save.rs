@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use anyhow::{Context, Result};
 use norikv_api::namespaces::{InventoryBody, KeysQuery, Name};
 use norikv_client::{Client, Error};
+use norikv_protocol::namespace::key_after;
 use norikv_types::ErrorKind;
 
 use super::parts::PartWriter;
@@ -14,7 +15,7 @@ use crate::backup::manifest::{Object, hash};
 use crate::backup::names::ObjectNames;
 use crate::backup::run::OBJECT_BYTES;
 use crate::backup::{Manifest, Store};
-use crate::namespaces::{Pages, keeping_history, key_after};
+use crate::namespaces::{Pages, keeping_history};
 use crate::output::{self, Progress};
 
 struct Saver<'a, P> {

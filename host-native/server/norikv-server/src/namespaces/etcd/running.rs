@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
+use norikv_protocol::namespace::key_after;
 use norikv_transport_etcd::proto::{
     KeyValue, LeaseLeasesResponse, LeaseTimeToLiveRequest, LeaseTimeToLiveResponse, RangeRequest,
     RangeResponse,
@@ -12,7 +13,6 @@ use norikv_transport_etcd::proto::{
 use norikv_transport_etcd::snapshot::{Contents, Spool};
 
 use super::{Etcd, SPOOL_HINT};
-use crate::namespaces::key_after;
 use crate::output;
 
 /// Reads keys of etcd at one revision.
