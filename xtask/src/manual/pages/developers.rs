@@ -108,10 +108,7 @@ pub(super) const IMPORT_EXPORT: Page = Page {
             &[Then("said $(cat users.ndjson)")],
         ),
         ("customer:", &[Then("holds customer:7 $(cat users.ndjson)")]),
-        (
-            "export users.tsv --prefix",
-            &[Then("grep -q user:7 users.tsv")],
-        ),
+        ("export users.tsv --", &[Then("grep -q user:7 users.tsv")]),
     ],
     prose: &[],
 };
