@@ -2,7 +2,7 @@
 name: norikv
 
 x-image: &image
-  image: norikv:0.1.3
+  image: norikv:0.2.0
   pull_policy: never
 
 x-node: &node

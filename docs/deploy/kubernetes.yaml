@@ -62,7 +62,7 @@ spec:
       initContainers:
         # Extracts an initial member's data directory from the secret. norikv.toml is written last, to mark it as complete.
         - name: folder
-          image: &image registry.example/norikv:0.1.3
+          image: &image registry.example/norikv:0.2.0
           command: ["sh", "-ec"]
           args:
             - |
