@@ -3,7 +3,10 @@
 use std::path::Path;
 
 use anyhow::Result;
-use redb::{Database, Durability as Commit, ReadableDatabase, TableDefinition, WriteTransaction};
+use redb::{
+    Database, Durability as Commit, ReadableDatabase, ReadableTable, TableDefinition,
+    WriteTransaction,
+};
 
 use crate::embedded::engine::{Durability, Engine, Sizes};
 
