@@ -30,6 +30,7 @@ fn the_cluster_of_each_release_opens_in_full_when_its_nodes_start_together() {
         for address in &addresses {
             release.assert_holds_expected("cluster", address);
         }
+        release.assert_has_namespaces("cluster");
         release.run("cluster", "put later too");
     }
 }
@@ -45,6 +46,7 @@ fn the_backups_of_each_release_restore_in_full() {
         let _running = release.start("new", std::slice::from_ref(&address));
         release.run("new", "backup restore backups");
         release.assert_holds_expected("new", &address);
+        release.assert_has_namespaces("new");
     }
 }
 
@@ -102,6 +104,22 @@ impl Release {
         }
     }
 
+    /// Compares the namespaces' sizes and limits with the expected ones.
+    fn assert_has_namespaces(&self, cluster: &str) {
+        let path = self.directory.path().join("namespaces.ndjson");
+        if !path.exists() {
+            return;
+        }
+        let expected = records(&fs::read_to_string(path).unwrap());
+        let found = records(&self.run(cluster, "namespace list --json"));
+        assert_eq!(found.len(), expected.len(), "{}", self.name);
+        for (found, expected) in found.iter().zip(&expected) {
+            for (field, value) in expected.as_object().unwrap() {
+                assert_eq!(&found[field], value, "{}: {field}", self.name);
+            }
+        }
+    }
+
     /// The output of a successful command of the operator of `cluster`.
     fn run(&self, cluster: &str, line: &str) -> String {
         let mut command = norikv();
@@ -126,12 +144,13 @@ fn records(ndjson: &str) -> Vec<Value> {
 }
 
 /// The releases' commits, oldest first.
-const RELEASES: [&str; 6] = [
+const RELEASES: [&str; 7] = [
     WITHOUT_BACKUPS,
     "bb40dbb9",
     "b7826298",
     "8afadfff",
     "00e24d5a",
     "621e02b0",
+    "63a79edd",
 ];
 const WITHOUT_BACKUPS: &str = "562436e";
