@@ -10,8 +10,10 @@ use xshell::{Shell, cmd};
 
 use crate::tools;
 
-/// The commit of the latest release, 0.1.3. Rolling upgrades start from it.
+/// The commit of the release that this one succeeds. Rolling upgrades start from it.
 pub(crate) const RELEASE: &str = "621e02b0";
+/// The version of [`RELEASE`].
+pub(crate) const RELEASE_VERSION: &str = "0.1.3";
 
 /// Upgrades clusters of three and of five nodes from [`RELEASE`], each for `minutes` minutes. A
 /// third cluster is rolled back.

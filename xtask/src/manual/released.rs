@@ -27,7 +27,7 @@ use super::{judge, pages};
 use crate::artifacts::Part;
 use crate::steps::Skipped;
 use crate::tools;
-use crate::upgrade::{self, RELEASE};
+use crate::upgrade::{self, RELEASE, RELEASE_VERSION};
 
 /// An example of the release that no longer works, on purpose.
 struct Break {
@@ -156,10 +156,14 @@ fn released_pages(shell: &Shell) -> Result<Vec<(String, String)>> {
     let files = cmd!(shell, "git ls-tree -r --name-only {RELEASE}").read()?;
     let paths = files.lines().filter(|path| path.ends_with(".md"));
     let page = |path| {
-        Ok((
-            String::from(path),
-            cmd!(shell, "git show {RELEASE}:{path}").read()?,
-        ))
+        let text = cmd!(shell, "git show {RELEASE}:{path}").read()?;
+        // The name of a built package has the version of the checkout.
+        let tarball = |version| format!("-{version}.tgz");
+        let text = text.replace(
+            &tarball(RELEASE_VERSION),
+            &tarball(env!("CARGO_PKG_VERSION")),
+        );
+        Ok((String::from(path), text))
     };
     paths.map(page).collect()
 }
