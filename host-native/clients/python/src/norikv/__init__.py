@@ -1,5 +1,7 @@
 """A client for NoriKV. It retries at other nodes, and applies each write once."""
 
+import pkgutil
+
 from ._blocking import Client, Lock, Scan, Transaction, Watch
 from ._client import AsyncClient
 from ._errors import (
@@ -51,3 +53,7 @@ __all__ = [
     "Version",
     "Watch",
 ]
+
+# protoc writes the gRPC stubs into `norikv/v1` in the application's directory.
+# Without this, the installed package would hide them.
+__path__ = pkgutil.extend_path(__path__, __name__)
