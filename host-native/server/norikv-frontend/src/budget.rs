@@ -23,7 +23,7 @@ mod streams;
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{
-    AtomicU32, AtomicUsize,
+    AtomicBool, AtomicU32, AtomicUsize,
     Ordering::{Relaxed, SeqCst},
 };
 use std::time::Duration;
@@ -68,6 +68,8 @@ struct Connection {
     waiting_uploads: Semaphore,
     /// The number of [`StreamSlot`]s.
     streams: AtomicU32,
+    /// Whether it has ever had one.
+    has_streamed: AtomicBool,
 }
 
 /// How much room a request reserves for its response.
@@ -288,6 +290,7 @@ impl Connection {
             uploads: Arc::new(Semaphore::new(upload_bytes(&usage))),
             waiting_uploads: Semaphore::new(waiting_upload_bytes(&usage)),
             streams: AtomicU32::new(0),
+            has_streamed: AtomicBool::new(false),
             usage,
         }
     }

@@ -38,7 +38,13 @@ impl Budget {
         self.0.streams.load(SeqCst) > 0
     }
 
+    /// Stays true after the last stream, whose messages may still be unsent.
+    pub(crate) fn has_streamed(&self) -> bool {
+        self.0.has_streamed.load(SeqCst)
+    }
+
     fn take_slot(&self, limit: u32) -> Result<StreamSlot, Failure> {
+        self.0.has_streamed.store(true, SeqCst);
         let before = self.0.streams.fetch_add(1, SeqCst);
         let slot = StreamSlot {
             budget: self.clone(),

@@ -42,6 +42,9 @@ pub(super) async fn cutoff(
 ///
 /// The stop ends a watch with a last message, which a stalled client never takes. Idle connections would stay
 /// open too: a frozen client does not acknowledge HTTP/2's `GOAWAY`, and a Redis pool does not close its side.
+///
+/// A client without streams is never taken for stalled. A socket accepts bytes only when a third of its buffer
+/// has drained, so even a steady reader can look stalled, and only a watcher can resume what it has lost.
 async fn delays_stop(connection: &ClientConnection, mut stopped: watch::Receiver<bool>) {
     let _ = stopped.wait_for(|stop| *stop).await;
     let (budget, progress) = (connection.budget(), &connection.progress);
@@ -51,7 +54,7 @@ async fn delays_stop(connection: &ClientConnection, mut stopped: watch::Receiver
         sleep(STOP_GRACE / 2).await;
         // The budget sees only whole responses, and a large one can take seconds on a slow link.
         let is_stalled = !progress.take() && budget.stalled_for() >= STOP_GRACE / 2;
-        if is_stalled || budget.is_idle() {
+        if (is_stalled && budget.has_streamed()) || budget.is_idle() {
             return;
         }
     }
@@ -84,7 +87,7 @@ mod tests {
     use crate::connections::unauthenticated::UnauthenticatedSlots;
 
     #[tokio::test]
-    async fn a_stop_waits_for_one_large_response_while_the_socket_accepts_it() {
+    async fn a_stop_cuts_off_only_a_watcher_whose_socket_accepts_nothing() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let mut client = TcpStream::connect(address).await.unwrap();
@@ -97,6 +100,9 @@ mod tests {
 
         tokio::time::pause();
         let mut cutoff = pin!(cutoff(&connection, None, watch::channel(true).1));
+        assert!(timeout(10 * STOP_GRACE, &mut cutoff).await.is_err());
+
+        drop(connection.budget().open_stream().unwrap());
         for _ in 0..20 {
             socket.write_u8(0).await.unwrap();
             client.read_u8().await.unwrap();

@@ -175,7 +175,8 @@ async fn stop_waits_for_a_slow_request_but_not_for_stalled_clients() {
         signals.1.notified().await;
         "at last"
     });
-    let endless = get(|| async {
+    let endless = get(|client: Extension<Arc<ClientConnection>>| async move {
+        drop(client.budget().open_stream().unwrap());
         let pages = std::iter::repeat_with(|| std::io::Result::Ok(vec![0_u8; 64 << 10]));
         axum::body::Body::from_stream(futures::stream::iter(pages))
     });
