@@ -189,7 +189,7 @@ pub(crate) struct Init {
     #[arg(long = "host", value_name = "NAME", value_delimiter = ',')]
     pub(crate) hosts: Vec<String>,
     /// Use the CA in this directory instead of creating one. Its `ca.crt` and `ca.key` are copied
-    /// to --out.
+    /// to --out, and so is a client CA in `clients`.
     #[arg(long, value_name = "DIR")]
     pub(crate) authority: Option<PathBuf>,
     /// The directory to create. It will contain the CA and one directory per node.

@@ -74,8 +74,14 @@ pub(super) fn run(args: &Init, begin: Option<Begin>) -> Result<ExitCode> {
 fn client_authority(args: &Init) -> Result<Option<ClientAuthority>> {
     let directory =
         (args.authority.as_ref()).map(|authority| authority.join(ClientAuthority::DIRECTORY));
-    let existing = directory.filter(|directory| directory.exists());
-    Ok(existing.as_deref().map(ClientAuthority::load).transpose()?)
+    let Some(directory) = directory.filter(|directory| directory.exists()) else {
+        return Ok(None);
+    };
+    let loaded = ClientAuthority::load(&directory).with_context(|| {
+        let directory = directory.display();
+        format!("reading the client CA in {directory}; remove that directory to get a new one")
+    });
+    loaded.map(Some)
 }
 
 /// Chooses a node's addresses. A node given by IP address listens on that address. A node given by
