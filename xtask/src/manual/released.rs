@@ -47,6 +47,11 @@ const BREAKS: &[Break] = &[
         changelog: "A Redis port requires `redis_scripts`",
     },
     Break {
+        page: "docs/operate/certificates.md",
+        code: "scp cluster/authority/ca.crt",
+        changelog: "no longer copies `authority/ca.crt` to the nodes",
+    },
+    Break {
         page: "docs/operate/containers.md",
         code: "docker compose up",
         changelog: "both it and the Compose file bootstrap only on request",

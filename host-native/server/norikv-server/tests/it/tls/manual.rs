@@ -77,7 +77,11 @@ fn authority_is_replaced_while_clients_write() {
     scene.run("cp -r cluster/authority old");
     let trusts_old = scene.client(1, scene.operator());
     follow("## Renewing", &[1], &trusts_old);
+    // As after `init --authority` with a chain, only the operator's file has the organisation's root.
+    scene.run("norikv cert authority root; cat root/ca.crt >> cluster/authority/ca.crt");
     follow("**1.", &NODES, &trusts_old);
+    let by_root = "norikv token recover --authority root --ca cluster/authority/ca.crt";
+    scene.rejects(by_root, "not signed by");
     let trusts_both = scene.client(1, scene.operator());
     follow("**3.", &NODES, &trusts_both);
     follow("**4.", &NODES, &trusts_both);
