@@ -12,8 +12,6 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 120
-    env:
-      NORIKV_TEST_BUDGET: medium
     steps:
       - uses: actions/checkout@v4
         with:

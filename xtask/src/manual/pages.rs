@@ -29,7 +29,7 @@ pub(super) const PAGES: &[Page] = &[
 ];
 
 /// The pages that run `cargo xtask`. It rewrites files that other pages read, so each is followed alone.
-pub(super) const ALONE: &[Page] = &[developers::README, crates::TRANSPORT_HTTP];
+pub(super) const ALONE: &[Page] = &[developers::README];
 
 /// The pages that only `--all` follows. They take minutes each, or need the extras or the demo.
 pub(super) const EXTRAS: &[Page] = &[
@@ -47,6 +47,7 @@ pub(super) const EXTRAS: &[Page] = &[
     tools::CONFORMANCE_README,
 ];
 pub(super) const EXTRAS_ALONE: &[Page] = &[
+    crates::TRANSPORT_HTTP,
     tools::MUTANTS,
     tools::EDGE,
     tools::EDGE_README,
