@@ -104,7 +104,7 @@ pub(super) const IMPORT_EXPORT: Page = Page {
             &[Given("norikv del hello"), Then("holds hello world")],
         ),
         (
-            "export --format ndjson",
+            "export --format ndjson --key",
             &[Then("said $(cat users.ndjson)")],
         ),
         ("customer:", &[Then("holds customer:7 $(cat users.ndjson)")]),
