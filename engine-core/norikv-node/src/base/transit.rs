@@ -6,9 +6,11 @@
 //! forgotten an earlier attempt.
 //!
 //! The first frame of a process has no faster one before it. It counts as sent when the connection
-//! came up.
+//! came up. So does the first frame after the peer's clock has stood still, as in a suspended virtual
+//! machine.
 
 use alloc::collections::BTreeMap;
+use core::time::Duration;
 
 use norikv_types::{Mono, NodeId};
 
@@ -33,6 +35,13 @@ struct Link {
     delay_ms: u64,
 }
 
+impl Link {
+    /// How much longer than the fastest recent one a frame took, in nanoseconds.
+    fn delay(&self, sent: Mono, arrived: Mono) -> i128 {
+        between(self.arrived, arrived) - between(self.sent, sent)
+    }
+}
+
 impl Transit {
     /// Notes a frame that left `peer` when its clock showed `sent`.
     pub(crate) fn note(&mut self, peer: NodeId, sent: Mono, now: Mono, drift_ppm: u32) {
@@ -44,10 +53,11 @@ impl Transit {
             delay_ms: 0,
         };
         let link = self.links.entry(peer).or_insert_with(fastest);
-        let between =
-            |from: Mono, to: Mono| i128::from(to.as_nanos()) - i128::from(from.as_nanos());
-        let elapsed = between(link.sent, sent);
-        let delay = between(link.arrived, now) - elapsed;
+        // No frame takes this long, so the clocks are further apart than they were.
+        if link.delay(sent, now) > between(connected, now + OUTLIVES_CONNECTION_MAX) {
+            *link = fastest();
+        }
+        let (elapsed, delay) = (between(link.sent, sent), link.delay(sent, now));
         let unmeasured = between(sent, link.first_arrived).max(0);
         link.delay_ms = u64::try_from((delay.max(0) + unmeasured) / 1_000_000).unwrap_or(0);
         // A delay that drift explains must not add up.
@@ -69,6 +79,29 @@ impl Transit {
             self.links.remove(&peer);
         }
     }
+}
+
+fn between(from: Mono, to: Mono) -> i128 {
+    i128::from(to.as_nanos()) - i128::from(from.as_nanos())
+}
+
+/// How long before the current connection a frame can have left. A connection that delivers nothing
+/// ends within seconds, and takes its frames with it.
+const OUTLIVES_CONNECTION_MAX: Duration = Duration::from_secs(30);
+
+#[test]
+fn a_peer_whose_clock_stood_still_has_no_delay() {
+    let (peer, at) = (NodeId(2), |ms: u64| Mono::from_nanos(ms * 1_000_000));
+    let mut transit = Transit::default();
+    transit.connect(peer, Some(7), at(5_000));
+    transit.note(peer, at(100), at(5_000), 10_000);
+    // The peer is suspended for an hour, and dials again.
+    transit.connect(peer, Some(7), at(3_605_000));
+    transit.note(peer, at(200), at(3_605_000), 10_000);
+    assert_eq!(transit.delay_ms(peer), 0);
+    // A stall of the new connection counts, however long it is.
+    transit.note(peer, at(300), at(3_705_100), 10_000);
+    assert_eq!(transit.delay_ms(peer), 100_000);
 }
 
 #[test]
