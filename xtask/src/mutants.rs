@@ -3,8 +3,6 @@
 //! **Invariant: a mutant that survives makes this fail.** The hunt itself is the example `mutants`
 //! of `norikv-sim`; this only calls it.
 
-use std::path::PathBuf;
-
 use anyhow::Result;
 use xshell::{Shell, cmd};
 
@@ -14,20 +12,24 @@ use crate::tools;
 /// Hunts the mutants called `names`, or all if there are none, and prints the table. Also puts
 /// the table into `page`.
 pub(crate) fn run(shell: &Shell, names: &[String], max: u64, page: Option<&str>) -> Result<()> {
-    Part::Core.build_programs(shell)?;
-    let (hunt, max) = (hunt(shell), max.to_string());
+    let max = max.to_string();
+    // Thousands of seeds repay an optimised build, but a few do not.
+    let hunt = if names.is_empty() {
+        cmd!(shell, "cargo {OPTIMISED_HUNT...}")
+    } else {
+        Part::Core.build_programs(shell)?;
+        shell.cmd(artifacts::programs(shell).join("examples/mutants"))
+    };
     let write = page.into_iter().flat_map(|page| ["--write", page]);
-    Ok(cmd!(shell, "{hunt} {names...} --max {max} {write...}").run()?)
+    Ok(hunt.args(names).args(["--max", &max]).args(write).run()?)
 }
 
-/// Hunts all mutants and compares the number of seeds with the limits. The programs of
-/// [`Part::Core`] must be built.
+/// Hunts all mutants and compares the number of seeds with the limits.
 ///
 /// It runs at the lowest priority, so that tests can run meanwhile. If it passes, it prints only the
 /// seeds that fail without a mutant: each may be a real fault.
 pub(crate) fn check(shell: &Shell) -> Result<()> {
-    let hunt = hunt(shell);
-    let output = tools::capture(cmd!(shell, "nice -n 19 {hunt} --limits"))?;
+    let output = tools::capture(cmd!(shell, "nice -n 19 cargo {OPTIMISED_HUNT...} --limits"))?;
     for line in output
         .lines()
         .filter(|line| line.contains("without a mutant"))
@@ -37,9 +39,15 @@ pub(crate) fn check(shell: &Shell) -> Result<()> {
     Ok(())
 }
 
-fn hunt(shell: &Shell) -> PathBuf {
-    artifacts::programs(shell).join("examples/mutants")
-}
+/// Cargo's arguments, up to those of the example.
+const OPTIMISED_HUNT: [&str; 6] = [
+    "run",
+    "--profile=ci",
+    "--package=norikv-sim",
+    "--features=mutants",
+    "--example=mutants",
+    "--",
+];
 
 #[test]
 fn planted_bugs_are_only_in_files_of_their_own() {

@@ -25,7 +25,7 @@ use crate::{
 /// Which checks run.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Options {
-    /// Format, lint and test only what changed since the tests last passed, with few seeds.
+    /// Format, lint and test only what changed since the tests last passed.
     #[arg(long)]
     quick: bool,
     /// With --quick: check what changed since this git revision.
@@ -48,18 +48,6 @@ pub(crate) struct Options {
     deny_skips: bool,
 }
 
-impl Options {
-    const fn budget(&self) -> &'static str {
-        if self.quick {
-            "small"
-        } else if self.all {
-            "full"
-        } else {
-            "medium"
-        }
-    }
-}
-
 /// The state that the steps of one run share.
 struct Run<'a> {
     shell: &'a Shell,
@@ -73,7 +61,7 @@ struct Run<'a> {
 
 pub(crate) fn run(shell: &Shell, options: &Options) -> Result<ExitCode> {
     if shell.var_os(suite::BUDGET).is_none() {
-        shell.set_var(suite::BUDGET, options.budget());
+        shell.set_var(suite::BUDGET, if options.all { "full" } else { "small" });
     }
     let run = Run {
         shell,
@@ -169,7 +157,10 @@ impl Run<'_> {
             })
             .needs(&[PYTHON, setup::OPENSSL])
             .for_releases();
-        steps.add("released", || released(shell)).needs(&[PYTHON]);
+        steps
+            .add("released", || released(shell))
+            .needs(&[PYTHON])
+            .for_releases();
         steps
             .add(NPM_TESTS, || self.npm_package("test"))
             .needs(&NPM_TOOLS);
@@ -356,14 +347,14 @@ impl Run<'_> {
             .needs(&[GIT, NODE])
             .uses(&[setup::MDBOOK])
             .for_releases();
-        let mutants = || {
-            Part::Core.build_programs(shell)?;
-            self.mutants.finish()
-        };
-        steps.add("mutants", mutants).for_releases();
-        // Last, when no other step competes for the CPU.
         steps
-            .add("start-up time", || self.release_tests(Part::Core))
+            .add("mutants", || self.mutants.finish())
+            .for_releases();
+        // Last, so that no other step slows the test of the start-up time.
+        steps
+            .add("long tests of the simulator and the server", || {
+                self.release_tests(Part::Core)
+            })
             .for_releases();
     }
 

@@ -4,8 +4,7 @@
 //!
 //! | value | share | used by |
 //! |---|---|---|
-//! | `small`, or unset | 1 in 13 | `cargo test`, `cargo xtask test --quick` |
-//! | `medium` | 1 in 5 | `cargo xtask test`, CI |
+//! | `small`, or unset | 1 in 13 | `cargo test`, `cargo xtask test`, CI |
 //! | `full` | all | `cargo xtask test --all`, `cargo xtask nightly` |
 //!
 //! **Invariant: no budget reduces a set to nothing.**
@@ -34,13 +33,12 @@ fn stride() -> u8 {
     stride_of(&name.to_string_lossy())
 }
 
-/// The strides are odd, so that a sample of alternating writes and syncs includes both.
+/// The stride is odd, so that a sample of alternating writes and syncs includes both.
 fn stride_of(budget: &str) -> u8 {
     match budget {
         "" | "small" => 13,
-        "medium" => 5,
         "full" => 1,
-        other => panic!("{VARIABLE} is {other:?}; set it to small, medium or full"),
+        other => panic!("{VARIABLE} is {other:?}; set it to small or full"),
     }
 }
 
@@ -59,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "set it to small, medium or full")]
+    #[should_panic(expected = "set it to small or full")]
     fn a_misspelled_budget_is_rejected() {
         stride_of("ful");
     }

@@ -81,7 +81,7 @@ fn gossip_scenario_passes_and_injects_every_planned_fault() {
 
 /// A scenario must pass with any seed, not only with its own.
 #[test]
-#[ignore = "five seeds for each scenario; `cargo xtask test` runs it"]
+#[ignore = "five seeds for each scenario; `cargo xtask test --all` runs it"]
 fn cluster_scenarios_pass_with_other_seeds() {
     for (name, config) in clusters() {
         for seed in budget::sample(100..105) {

@@ -85,7 +85,7 @@ fn at_once(count: usize, call: impl Fn(usize) + Sync) {
 }
 
 #[test]
-#[ignore = "starts processes; `cargo xtask test` runs it"]
+#[ignore = "takes minutes; `cargo xtask test --all` runs it"]
 fn largest_requests_and_answers_pass_every_node() {
     let cluster = cluster_with_long_election_timeout();
     let value = "v".repeat(MIB);

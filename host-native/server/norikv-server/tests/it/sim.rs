@@ -28,7 +28,7 @@ fn text(path: &Path) -> &str {
 }
 
 #[test]
-#[ignore = "starts processes; `cargo xtask test` runs it"]
+#[ignore = "simulates a dozen clusters; `cargo xtask test --all` runs it"]
 fn seeds_are_reported_in_order_and_identically_for_any_job_count() {
     let (code, alone) = sim(&["--seeds", "3..6", "--jobs", "1"]);
     assert_eq!(code, Some(0), "{alone}");

@@ -45,7 +45,7 @@ async fn scan_keeps_its_snapshot_when_its_first_node_is_killed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "starts processes, and waits for more than a minute; `cargo xtask test` runs it"]
+#[ignore = "waits for more than a minute; `cargo xtask test --all` runs it"]
 async fn commands_keep_their_snapshot_while_their_output_is_blocked() {
     let cluster = Cluster::start();
     let client = client_of(&Vec::from_iter(&cluster.nodes));

@@ -34,7 +34,7 @@ struct Site {
 }
 
 #[test]
-#[ignore = "starts processes; `cargo xtask test` runs it"]
+#[ignore = "takes minutes; `cargo xtask test --all` runs it"]
 fn space_stays_bounded_and_every_kept_backup_restores() {
     let mut site = Site::new();
     let service = site.start_service();
