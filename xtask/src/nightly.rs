@@ -294,7 +294,7 @@ fn crash_points(shell: &Shell) -> Result<()> {
 fn month_of_backups(shell: &Shell) -> Result<()> {
     let _scale = shell.push_env("NORIKV_BACKUPS_A_DAY", "144");
     let test = cmd!(shell, "cargo test --profile ci -p norikv-server --test it");
-    Ok(test.arg("backup::month").run()?)
+    Ok(test.args(["--", "--ignored", "backup::month"]).run()?)
 }
 
 fn corruption_rounds(shell: &Shell) -> Result<()> {
