@@ -141,11 +141,13 @@ pub async fn soak(options: &SoakOptions, progress: &(dyn Fn(&str) + Sync)) -> Re
         Ok(_) => phases.step(phases.final_checks()).await,
         Err(error) => Err(error),
     };
+    let counts = clients.counts();
     let violation = outcome.err().map(|error| Violation::from_error(&error));
+    let violation = violation.or_else(|| long_scan::shortfall(&counts));
     Ok(SoakReport::new(
         options,
         phases.steps.into_inner(),
-        clients.counts(),
+        counts,
         monitor.into_series(),
         steady,
         violation,

@@ -11,9 +11,10 @@ use norikv_client::{Consistency, Error};
 use norikv_types::ErrorKind;
 use tokio::time::sleep;
 
-use super::clients::{Clients, is_transient, mismatch};
+use super::clients::{Clients, Counts, is_transient, mismatch};
 use super::ledger::Contents;
 use super::workloads::{Never, QUEUE_LENGTH, queue_key};
+use crate::violation::Violation;
 
 /// A page has one key. In a run with a `duration` of an hour, a scan takes a minute.
 pub(super) async fn run(clients: Arc<Clients>, duration: Duration) -> Never {
@@ -21,13 +22,20 @@ pub(super) async fn run(clients: Arc<Clients>, duration: Duration) -> Never {
     loop {
         sleep(pause).await;
         match scan(&clients, pause).await {
-            Ok(()) => clients.count("long scans"),
+            Ok(()) => clients.count(FINISHED),
             Err(error) if error.downcast_ref().is_some_and(is_interruption) => {
                 clients.count("long scans interrupted");
             }
             Err(error) => return Err(error.context("in a long scan")),
         }
     }
+}
+
+/// Only a finished scan is checked, so a run without one shows nothing about snapshots.
+pub(super) fn shortfall(counts: &Counts) -> Option<Violation> {
+    (!counts.contains_key(FINISHED)).then(|| Violation::Inconclusive {
+        why: "no long scan finished".to_owned(),
+    })
 }
 
 async fn scan(clients: &Clients, pause: Duration) -> Result<()> {
@@ -63,6 +71,7 @@ fn is_interruption(error: &Error) -> bool {
         || matches!(error, Error::Refused(body) if body.code == ErrorKind::SnapshotLost)
 }
 
+const FINISHED: &str = "long scans";
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 
 #[test]
@@ -76,4 +85,12 @@ fn only_a_full_run_of_consecutive_keys_is_a_state_of_the_queue() {
     assert!(!check(&mut (7..26)));
     assert!(!check(&mut (7..29)));
     assert!(!check(&mut (7..28).filter(|index| *index != 9)));
+}
+
+#[test]
+fn a_run_whose_long_scans_were_all_interrupted_is_inconclusive() {
+    let mut counts = Counts::from([("long scans interrupted", 9)]);
+    assert!(shortfall(&counts).is_some());
+    counts.insert(FINISHED, 1);
+    assert!(shortfall(&counts).is_none());
 }
