@@ -52,18 +52,8 @@ pub(crate) fn standalone(shell: &Shell, directory: &str, target: &Path) -> Resul
     Ok(clippy.run()?)
 }
 
-/// Type-checks every engine crate for the most limited target, which has neither an operating
-/// system nor 64-bit atomics.
-pub(crate) fn check_no_std(shell: &Shell) -> Result<()> {
-    compile_engine(shell, "check", &tools::BARE_TARGETS[..1])
-}
-
-/// Builds every engine crate for all targets without an operating system.
+/// Builds every engine crate for the targets without an operating system.
 pub(crate) fn build_no_std(shell: &Shell) -> Result<()> {
-    compile_engine(shell, "build", &tools::BARE_TARGETS)
-}
-
-fn compile_engine(shell: &Shell, subcommand: &str, targets: &[&str]) -> Result<()> {
     tools::ensure_library_source(shell)?;
     let _debug = tools::without_debug_info(shell);
     let mut packages = Vec::new();
@@ -78,11 +68,11 @@ fn compile_engine(shell: &Shell, subcommand: &str, targets: &[&str]) -> Result<(
     let packages = &packages;
     // Build scripts notice `RUSTC_BOOTSTRAP`. In the shared directory, every macro would be built again.
     let _directory = shell.push_env("CARGO_TARGET_DIR", tools::target_dir(shell).join("no-std"));
-    for target in targets {
+    for target in tools::BARE_TARGETS {
         // Not every mirror of Rust has the libraries of these targets, so cargo builds them.
         cmd!(
             shell,
-            "cargo {subcommand} --quiet --lib {packages...} --target {target} -Zbuild-std=core,alloc"
+            "cargo build --quiet --lib {packages...} --target {target} -Zbuild-std=core,alloc"
         )
         .env("RUSTC_BOOTSTRAP", "1")
         .run()?;

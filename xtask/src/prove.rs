@@ -118,10 +118,10 @@ impl Run<'_> {
         steps
             .add_background("npm build", |shell| javascript::build(shell).map(drop))
             .needs(&[NODE]);
-        steps.add_background("lint", lint::workspace);
         steps.add_background("web-demo", page::check).needs(&[NODE]);
-        steps.add_background("no_std check", lint::check_no_std);
         steps.add_background("layers", layers).needs(&[GIT]);
+        // Last, since it keeps all cores busy once the foreground steps have ended.
+        steps.add_background("lint", lint::workspace);
         steps
             .add(CORE_TESTS, || self.tests(Part::Core, None))
             .uses(&suite::TOOLS);
