@@ -33,6 +33,8 @@ pub(crate) fn run(shell: &Shell, install: Cmd<'_>, root: &Path) -> Result<()> {
     let directories = env::join_paths(env::split_paths(&directories).chain([root.join("bin")]))?;
     let flags = ["--message-format=json-render-diagnostics", "--color=never"];
     let install = install.env("PATH", directories).args(flags);
+    // It also warns of this variable, which rustup has set for xtask. A user's shell has none.
+    let install = install.env_remove("RUSTUP_TOOLCHAIN");
     let output = install.ignore_status().output()?;
     let path = tools::target_dir(shell).join(LIST);
     let mut list = vec![shell.read_file(&path)?];
@@ -71,4 +73,16 @@ fn an_installation_that_warns_fails() -> Result<()> {
     assert!(passes("warning: spurious network error"));
     assert!(!passes("warning: profile package spec did not match"));
     Ok(())
+}
+
+#[test]
+fn an_installation_does_not_inherit_the_toolchain() -> Result<()> {
+    let shell = Shell::new()?;
+    let directory = shell.create_temp_dir()?;
+    shell.set_var("CARGO_TARGET_DIR", directory.path());
+    shell.set_var("RUSTUP_TOOLCHAIN", "stable");
+    forget_unless(&shell, "a commit")?;
+    let script = "test -z \"$RUSTUP_TOOLCHAIN\"";
+    let install = shell.cmd("sh").args(["-c", script]);
+    run(&shell, install, directory.path())
 }
