@@ -33,9 +33,12 @@ pub(crate) fn run(shell: &Shell, install: Cmd<'_>, root: &Path) -> Result<()> {
     let directories = env::join_paths(env::split_paths(&directories).chain([root.join("bin")]))?;
     let flags = ["--message-format=json-render-diagnostics", "--color=never"];
     let install = install.env("PATH", directories).args(flags);
-    // It also warns of this variable, which rustup has set for xtask. A user's shell has none.
+    // It also warns if this variable, which rustup has set for xtask, or the checkout selects the toolchain.
     let install = install.env_remove("RUSTUP_TOOLCHAIN");
-    let output = install.ignore_status().output()?;
+    let output = {
+        let _outside = shell.push_dir(root);
+        install.ignore_status().output()?
+    };
     let path = tools::target_dir(shell).join(LIST);
     let mut list = vec![shell.read_file(&path)?];
     for message in Message::parse_stream(output.stdout.as_slice()) {
