@@ -87,6 +87,7 @@ def install_watchers(suite: Suite) -> dict[str, Callable[[list[str]], list[objec
     )
     etcdctl = conda("etcd-3.4", "etcd=3.4") / "etcdctl"
     apt("/usr/bin/protoc", "protobuf-compiler")
+    apt("/usr/include/google/protobuf/struct.proto", "libprotobuf-dev")
     manifest, target = WATCHERS / "rust/Cargo.toml", TOOLS / "rust-watcher"
     install("cargo", "build", "--quiet", "--manifest-path", manifest, "--target-dir", target)
     module = "/usr/lib/nginx/modules/ngx_http_lua_module.so"
