@@ -119,7 +119,6 @@ pub(crate) fn git(shell: &Shell) -> Result<()> {
     let directory = empty_directory(shell, "git")?;
     let url = committed(shell, &directory.join("repository"))?;
     {
-        let _directory = shell.push_dir(&directory);
         let _target = shell.push_env("CARGO_TARGET_DIR", target);
         let _debug = tools::without_debug_info(shell);
         let install = cmd!(
