@@ -32,11 +32,11 @@ class Acceptance:
     def integration(self) -> bool:
         return self.run("integration", [], {"TEST_FRESH": self.hook("fresh"), "TEST_JOBS": 2})
 
-    def own(self, name: str) -> bool:
+    def own(self, name: str, *words: str) -> bool:
         """Runs a program beside this one, which installs its tools as the scripts do."""
         program = str(Path(__file__).with_name(f"{name}.py").resolve())
         modules = f"{self.scripts}:{os.environ['PYTHONPATH']}"
-        return self.run(program, [str(self.cluster.directory)], {"PYTHONPATH": modules})
+        return self.run(program, [str(self.cluster.directory), *words], {"PYTHONPATH": modules})
 
     def patroni_3(self) -> bool:
         """It lists the members before it logs in. The script keeps a Patroni that it finds."""
@@ -80,6 +80,7 @@ def scenarios(test: Acceptance) -> dict[str, Callable[[], bool]]:
         "compare": partial(test.with_certificate, "compare", "50000", "2"),
         "integration": test.integration,
         **{name: partial(test.own, name) for name in ["clients", "snapshots", "migration"]},
+        "lua": partial(test.own, "clients", "lua"),
         "apps-certificate": partial(test.with_certificate, "apps"),
         "apps-password": partial(test.with_password, "apps"),
         "apps-dev": test.apps_on_dev,

@@ -1,8 +1,9 @@
 """Lets real clients watch through a killed leader and a large revision, on etcd and on NoriKV.
 
-usage: clients.py DIRECTORY, as for `migration.py`. Each watcher prints the keys below `w/`.
-lua-resty-etcd is not packaged for Debian: install it with LuaRocks, or add it to LUA_PATH,
-with api7-lua-resty-http and lua-typeof.
+usage: clients.py DIRECTORY [lua], as for `migration.py`. Each watcher prints the keys below `w/`.
+
+With `lua`, the watcher is lua-resty-etcd, which this script cannot install. Install it with
+LuaRocks, or add it to LUA_PATH, with api7-lua-resty-http and lua-typeof.
 """
 
 import json
@@ -33,6 +34,9 @@ from members import Member, local_url
 
 WATCHERS = Path(__file__).resolve().with_name("watchers")
 LARGE_KEYS = [f"w/large/{number:03}" for number in range(100)]
+
+# The command of each watcher, given the URLs of the followers.
+Watchers = dict[str, Callable[[list[str]], list[object]]]
 
 
 @dataclass(frozen=True)
@@ -80,8 +84,7 @@ def start_norikv(suite: Suite, norikv: Path) -> System:
     return System("NoriKV", urls, lambda: os.kill(leader["pid"], signal.SIGKILL))
 
 
-def install_watchers(suite: Suite) -> dict[str, Callable[[list[str]], list[object]]]:
-    """The command of each watcher, given the URLs of the followers."""
+def install_watchers() -> Watchers:
     python = (
         pip("watchers", "etcd3gw", "grpcio", "patroni[etcd3,psycopg2-binary]==3.2.2") / "python"
     )
@@ -90,24 +93,11 @@ def install_watchers(suite: Suite) -> dict[str, Callable[[list[str]], list[objec
     apt("/usr/include/google/protobuf/struct.proto", "libprotobuf-dev")
     manifest, target = WATCHERS / "rust/Cargo.toml", TOOLS / "rust-watcher"
     install("cargo", "build", "--quiet", "--manifest-path", manifest, "--target-dir", target)
-    module = "/usr/lib/nginx/modules/ngx_http_lua_module.so"
-    apt(
-        module,
-        "nginx-light",
-        "libnginx-mod-http-lua",
-        "lua-cjson",
-        "lua-filesystem",
-        "lua-penlight",
-    )
 
     def with_etcdctl(urls: list[str]) -> list[object]:
         # This command sends the URL as its `:authority`.
         run(etcdctl, "--endpoints", urls[0], "endpoint", "status")
         return [etcdctl, "--endpoints", ",".join(urls), "watch", "--prefix", "w/"]
-
-    def with_nginx(urls: list[str]) -> list[object]:
-        settings = f"pid nginx-{urls[0].split(':')[-1]}.pid; env LUA_PATH; env URL={urls[0]};"
-        return ["nginx", "-p", suite.directory, "-c", WATCHERS / "nginx.conf", "-g", settings]
 
     return {
         "etcd3gw": lambda urls: [python, WATCHERS / "watch.py", "etcd3gw", address(urls[0])],
@@ -115,11 +105,21 @@ def install_watchers(suite: Suite) -> dict[str, Callable[[list[str]], list[objec
         "Patroni 3": lambda urls: [python, WATCHERS / "watch.py", "patroni", *map(address, urls)],
         "etcdctl 3.4": with_etcdctl,
         "Rust's etcd-client": lambda urls: [target / "debug/watch", *urls],
-        "lua-resty-etcd": with_nginx,
     }
 
 
-def check(suite: Suite, system: System, watchers: dict[str, Callable[..., list[object]]]) -> None:
+def install_nginx(suite: Suite) -> Watchers:
+    libraries = ["libnginx-mod-http-lua", "lua-cjson", "lua-filesystem", "lua-penlight"]
+    apt("/usr/lib/nginx/modules/ngx_http_lua_module.so", "nginx-light", *libraries)
+
+    def with_nginx(urls: list[str]) -> list[object]:
+        settings = f"pid nginx-{urls[0].split(':')[-1]}.pid; env LUA_PATH; env URL={urls[0]};"
+        return ["nginx", "-p", suite.directory, "-c", WATCHERS / "nginx.conf", "-g", settings]
+
+    return {"lua-resty-etcd": with_nginx}
+
+
+def check(suite: Suite, system: System, watchers: Watchers) -> None:
     logs = [f"{name} on {system.name}" for name in watchers]
     for log, command in zip(logs, watchers.values(), strict=True):
         suite.start(log, *command(system.followers))
@@ -145,6 +145,6 @@ def check(suite: Suite, system: System, watchers: dict[str, Callable[..., list[o
 
 if __name__ == "__main__":
     with Suite() as suite:
-        watchers = install_watchers(suite)
+        watchers = install_nginx(suite) if sys.argv[2:] == ["lua"] else install_watchers()
         check(suite, start_etcd(suite), watchers)
         check(suite, start_norikv(suite, Cluster.open(Path(sys.argv[1])).norikv), watchers)
