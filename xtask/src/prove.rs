@@ -162,8 +162,12 @@ impl Run<'_> {
             .needs(&[PYTHON])
             .for_releases();
         steps
-            .add(NPM_TESTS, || self.npm_package("test"))
+            .add("npm: sample", || self.npm_package("test:sample"))
             .needs(&NPM_TOOLS);
+        steps
+            .add(NPM_TESTS, || self.npm_package("test"))
+            .needs(&NPM_TOOLS)
+            .for_releases();
         let commands = || {
             Part::Core.build_programs(shell)?;
             manual::run(shell, Part::Core)
@@ -355,6 +359,7 @@ impl Run<'_> {
             .add("long tests of the simulator and the server", || {
                 self.release_tests(Part::Core)
             })
+            .needs(&[setup::PROMTOOL])
             .for_releases();
     }
 

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use norikv_test_support::budget;
 use norikv_testkit::{
     CasRegister, History, Limit, Model, TextHistory, TextInput, TextKey, TextOutput, Together,
     Verdict, linearizable_within, read_edn_text, read_jepsen_log,
@@ -48,9 +49,10 @@ fn text_histories_get_the_known_verdicts_per_key() {
 #[test]
 #[ignore = "needs NORIKV_TESTDATA"]
 fn text_histories_get_the_known_verdicts_as_one_object() {
-    let mut set = Set::new("text, all keys at once, up to 10 clients");
+    let mut set = Set::new("text, all keys at once");
     for (name, good, text) in text_histories() {
-        if name.starts_with("c50") {
+        // The names give the number of clients. Ten take a minute.
+        if name.starts_with("c50") || (name.starts_with("c10") && !budget::is_full()) {
             continue;
         }
         set.judge(&name, good, || {

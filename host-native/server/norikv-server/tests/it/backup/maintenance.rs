@@ -30,7 +30,7 @@ struct Observers {
 }
 
 #[test]
-#[ignore = "starts processes; `cargo xtask test` runs it"]
+#[ignore = "takes minutes; `cargo xtask test --all` runs it"]
 fn no_restart_drain_join_or_removal_ends_a_watch_or_a_chain() {
     let cluster = Cluster::start_with(tempfile::tempdir().unwrap(), &["--nodes", "5"]);
     let mut observers = Observers {

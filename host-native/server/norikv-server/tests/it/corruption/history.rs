@@ -168,7 +168,7 @@ fn large_records(prefix: &str) -> String {
 }
 
 #[test]
-#[ignore = "starts processes; `cargo xtask test` runs it"]
+#[ignore = "takes minutes; `cargo xtask test --all` runs it"]
 fn repair_among_kills_brings_no_deleted_key_back() {
     let rounds =
         std::env::var("NORIKV_CORRUPTION_ROUNDS").map_or(1, |rounds| rounds.parse().unwrap());

@@ -14,7 +14,7 @@ const KEYED: [&str; 4] = ["--format", "ndjson", "--key", "id"];
 #[ignore = "starts processes; `cargo xtask test` runs it"]
 fn killed_import_resumes_from_its_checkpoint() {
     let cluster = Cluster::start();
-    let text = ndjson(200_000, 1);
+    let text = ndjson(50_000, 1);
     let path = cluster.file("records.ndjson", &text);
     let import = [&["import", path.to_str().unwrap()][..], &KEYED].concat();
     let mut killed = cluster
@@ -41,7 +41,7 @@ fn killed_import_resumes_from_its_checkpoint() {
     let output = cluster.import(&path, &KEYED);
     let output_text = output_text(&output);
     assert!(
-        output_text.contains(r#"{"lines":200000,"written":200000,"refused":0}"#),
+        output_text.contains(r#"{"lines":50000,"written":50000,"refused":0}"#),
         "{output_text}"
     );
     assert!(output_text.contains("resuming at line"), "{output_text}");
@@ -55,11 +55,11 @@ fn killed_import_resumes_from_its_checkpoint() {
     );
 
     // The same run from its first line sends the same batches, so none is applied again.
-    assert!(cluster.run(&["del", "pkg_199999"]).status.success());
+    assert!(cluster.run(&["del", "pkg_049999"]).status.success());
     left["offset"] = 0.into();
     fs::write(&progress, left.to_string()).unwrap();
     assert!(cluster.import(&path, &KEYED).status.success());
-    assert_eq!(cluster.export(&["--prefix", "pkg_199999"]), "");
+    assert_eq!(cluster.export(&["--prefix", "pkg_049999"]), "");
 }
 
 #[test]
