@@ -139,6 +139,7 @@ pub async fn failover(
     let mut kills = Vec::new();
     while kills.len() < usize::try_from(options.kills)? {
         cluster.ready().await?;
+        await_preferred_leaders(&cluster, &placement).await?;
         tokio::time::sleep(prng.duration(KILL_DELAY_MIN, KILL_DELAY_MAX)).await;
         let (node, led) = victim(&cluster, &mut prng).await?;
         let since = Instant::now();
@@ -172,6 +173,24 @@ pub async fn failover(
     cluster.ready().await?;
     cluster.stop().await?;
     Ok(Failover { kills })
+}
+
+/// Waits until every group has its preferred leader again. Otherwise a group could be handed back
+/// just before the kill, and would count as a failover without an election.
+async fn await_preferred_leaders(cluster: &Cluster, placement: &Placement) -> Result<()> {
+    let deadline = Instant::now() + GIVE_UP;
+    for group in placement.groups() {
+        let preferred = placement.preferred_leader(group).0;
+        while cluster.leader(group.0).await != Some(preferred) {
+            ensure!(
+                Instant::now() < deadline,
+                "group {} did not return to node {preferred}",
+                group.0
+            );
+            tokio::time::sleep(LEADER_POLL_INTERVAL).await;
+        }
+    }
+    Ok(())
 }
 
 /// Draws a node that leads groups. Returns it with these groups.
@@ -232,9 +251,10 @@ pub const GIVE_UP: Duration = Duration::from_secs(30);
 const WRITE_INTERVAL: Duration = Duration::from_millis(10);
 /// How long a writer waits for a node's response before it asks the next one.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(1);
+const LEADER_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Keys that a writer writes in turn.
 const KEYS: u64 = 64;
-/// Shortest and longest time between the moment when all nodes are ready and the next kill.
+/// Shortest and longest time between the return of the leaders and the next kill.
 const KILL_DELAY_MIN: Duration = Duration::from_millis(200);
 const KILL_DELAY_MAX: Duration = Duration::from_millis(900);
 
