@@ -204,12 +204,15 @@ impl Response {
             .sum(),
             Ok(Reply::Leases(leases)) => size_of_val(&leases[..]) as u64,
             Ok(Reply::Inventory { leases, .. }) => size_of_val(&leases[..]) as u64,
-            Ok(Reply::Namespaces(namespaces)) => size_of_val(&namespaces[..]) as u64,
+            Ok(Reply::Namespaces(namespaces)) => namespaces.len() as u64 * LISTED_BYTES,
             Ok(Reply::Done | Reply::Granted { .. } | Reply::Renewed(_) | Reply::Status(_))
             | Err(_) => 0,
         }
     }
 }
+
+/// About what a namespace takes in a list. `size_of` would depend on the platform.
+const LISTED_BYTES: u64 = 128;
 
 impl fmt::Display for Rejection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

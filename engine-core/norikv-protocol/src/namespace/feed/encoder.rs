@@ -65,7 +65,7 @@ impl<E> Encoder<E> {
             revision: event.current.mod_revision,
             form,
             bytes: event.bytes(),
-            _weight: self.weigh(form_bytes + size_of::<Encoded<E>>() + ENTRY_BYTES),
+            _weight: self.weigh(form_bytes + OVERHEAD_BYTES),
         });
         self.known.insert(key, Arc::downgrade(&encoded));
         encoded
@@ -107,5 +107,5 @@ impl Drop for Weight {
     }
 }
 
-/// An entry of `known`, and the counts of an `Arc`.
-const ENTRY_BYTES: usize = 64;
+/// An [`Encoded`], its entry in `known`, and the counts of its `Arc`. `size_of` would depend on the platform.
+const OVERHEAD_BYTES: usize = 128;

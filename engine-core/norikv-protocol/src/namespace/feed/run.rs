@@ -115,7 +115,7 @@ impl<E> Selection<E> {
     }
 
     pub(super) fn finish(self, encoder: &Encoder<E>) -> Run<E> {
-        let bytes = self.events.capacity() * REFERENCE_BYTES + size_of::<(Self, Weight)>();
+        let bytes = self.events.capacity() * REFERENCE_BYTES + SELECTION_BYTES;
         Run::new(self, encoder.weigh(bytes))
     }
 }
@@ -133,3 +133,5 @@ impl<E> Default for Selection<E> {
 
 /// What each event of a selection takes. It is the same on all platforms, since it decides which classes wait.
 pub(super) const REFERENCE_BYTES: usize = 8;
+/// What an empty selection takes, with its weight, on a 64-bit platform.
+const SELECTION_BYTES: usize = 80;
