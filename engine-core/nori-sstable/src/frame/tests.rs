@@ -126,3 +126,13 @@ fn an_unknown_compression_or_another_kind_is_refused() {
         })
     );
 }
+
+/// On 32-bit targets `lz4_flex` looks for repeats of four bytes. A version that needs five here
+/// writes other tables than WebAssembly does, and a seed then gives a different run on each.
+#[test]
+fn compressor_finds_the_same_repeats_as_on_32_bit_targets() {
+    let words = (0..=u8::MAX).flat_map(|nth| [nth, b'w', b'o', b'r', b'd']);
+    let payload = Vec::from_iter(words);
+    let (bytes, _) = framed(&payload, Compression::Lz4);
+    assert!(bytes.len() < payload.len(), "{} bytes", bytes.len());
+}
