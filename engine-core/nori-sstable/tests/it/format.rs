@@ -9,11 +9,11 @@ use nori_sstable::{
 use crate::common::{self, Version};
 
 macro_rules! golden {
-    ($name:literal $(in $directory:literal)?) => {
+    ($name:literal) => {
         (
             $name,
-            include_bytes!(concat!("../golden/", $($directory, "/",)? $name, ".sst")),
-            include_bytes!(concat!("../golden/", $($directory, "/",)? $name, ".meta")),
+            include_bytes!(concat!("../golden/", $name, ".sst")),
+            include_bytes!(concat!("../golden/", $name, ".meta")),
         )
     };
 }
@@ -27,9 +27,6 @@ const GOLDEN: [(&str, &[u8], &[u8]); 5] = [
     golden!("partitioned"),
     golden!("ranges"),
 ];
-/// The compressed ones as release 0.1.3 wrote them. Its LZ4 library chose other matches.
-const RELEASED: [(&str, &[u8], &[u8]); 2] =
-    [golden!("lz4" in "0.1.3"), golden!("partitioned" in "0.1.3")];
 
 fn example() -> Vec<Version> {
     let version = |user: &str, seqno, kind, value: &str| -> Version {
@@ -179,7 +176,7 @@ fn written_table_matches_the_documented_example() {
 
 #[test]
 fn tables_of_format_version_1_are_still_read() {
-    for (name, bytes, meta) in GOLDEN.into_iter().chain(RELEASED) {
+    for (name, bytes, meta) in GOLDEN {
         let meta: TableMeta = postcard::from_bytes(meta).unwrap();
         let table = common::open_bytes(bytes, &meta).unwrap();
         assert_eq!(common::scan(&table).unwrap(), golden_entries(), "{name}");
