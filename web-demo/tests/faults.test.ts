@@ -55,7 +55,7 @@ test("each rule that the page offers breaks in sight, in the group of the client
   }));
 
 test("a run that plays into a fault in the map's group goes there", () =>
-  withRun("#clients?seed=1&acts=2100.kill.1&mutant=VotesTwice&at=2300&play", async (page) => {
+  withRun(`#clients?${faults.inMapGroup.query}&at=2300&play`, async (page) => {
     await page.locator("nori-cluster[aria-busy=false] .fault").waitFor();
     assert.equal((await assertFaultInSight(page)).group, 1024);
     await inspect(page, "fault");

@@ -1,4 +1,4 @@
-/** Finds failing runs of the swarm for `tests/faults.test.ts`, and writes `tests/fixtures/faults.json`. */
+/** Finds failing runs for `tests/faults.test.ts`, and writes `tests/fixtures/faults.json`. */
 
 import { writeFileSync } from "node:fs";
 
@@ -8,6 +8,7 @@ import type { Broken, ClusterFrame } from "../src/run/types";
 import { open } from "./engine";
 
 const SEEDS_MAX = 500;
+const SWARM = { run: "run=swarm", until: NEVER };
 
 /** Mutants, each with an invariant that catches it. */
 const INVARIANTS = {
@@ -34,21 +35,26 @@ interface Fault {
 /** By query. Several searches try the same seeds of a mutant. */
 const faults = new Map<string, Fault | undefined>();
 
-function play(query: string): Fault | undefined {
+function play(query: string, until: number): Fault | undefined {
   const { frameAt } = open(query);
-  const { broken } = frameAt(NEVER);
+  const { broken } = frameAt(until);
   if (!broken) return undefined;
   const group = broken.group ?? 0;
-  const frame = corrected(frameAt(NEVER, [], null, group), group);
+  const frame = corrected(frameAt(until, undefined, null, group), group);
   const past = frame.events.filter((event) => event.group === null || event.group === group);
   return { broken, frame, caption: explanation(frame, broken, group, past).join(" ") };
 }
 
 /** The first run in which `mutant` causes a fault that `fits`, with what the check has reported. */
-function search(name: string, mutant: string, fits: (fault: Fault) => boolean) {
+function search(
+  name: string,
+  mutant: string,
+  fits: (fault: Fault) => boolean,
+  { run, until } = SWARM,
+) {
   for (let seed = 1; seed <= SEEDS_MAX; seed++) {
-    const query = `run=swarm&seed=${seed}&mutant=${mutant}`;
-    if (!faults.has(query)) faults.set(query, play(query));
+    const query = `${run}&seed=${seed}&mutant=${mutant}`;
+    if (!faults.has(query)) faults.set(query, play(query, until));
     const fault = faults.get(query);
     if (fault && fits(fault)) {
       console.log(name, query);
@@ -78,7 +84,7 @@ const found = {
       says(/ends at entry/)(fault) &&
       fates(fault).filter((fate) => fate === "unreadable").length === 1,
   ),
-  lostTerm: search("a lost term", "CommitUnsynced", says(/it was in term/)),
+  lostTerm: search("a lost term", "CommitUnsynced", says(/it was in term.*It came back in term/)),
   removedReplica: search("a removed replica", "CommitUnsynced", says(/removed its replica/)),
   absentKey: search("a wrong response", "GetIgnoresLock", says(/“get .*absent.*none is marked/)),
   idleLeader: search("an idle leader", "NeverStepsBack", says(/has committed nothing/)),
@@ -86,6 +92,12 @@ const found = {
     "a wrong entry",
     "CommitsUnverified",
     (fault) => fault.broken.invariant === "applied-another",
+  ),
+  inMapGroup: search(
+    "a fault in the map's group",
+    "VotesTwice",
+    ({ broken }) => broken.group === 1024 && broken.at > 2_300e6,
+    { run: "acts=2100.kill.1", until: 5_000 },
   ),
 };
 
