@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `needs NAME` | not with `--quick`; it counts as skipped if the tool or the environment variable is missing |
 //! | names `cargo xtask test` | in the whole command, but not with `--quick` |
-//! | names `cargo xtask test --all` | in the step of `--all` that builds what it needs |
+//! | names `cargo xtask test --all` | in the step of `--all` that builds what it needs. The reason may begin with `needs NAME;` |
 //! | names `cargo xtask nightly`, or begins with `by hand` | never here |
 
 use std::io::{Read, Seek};
@@ -169,17 +169,17 @@ impl Suite<'_> {
 
     fn decide(self, reason: &str) -> Result<Decision> {
         let is_for_releases = reason.contains("`cargo xtask test --all`");
-        if is_for_releases || self.scope == Scope::Release {
-            let runs = is_for_releases && self.scope == Scope::Release;
-            return Ok(if runs { Decision::Run } else { Decision::Omit });
+        if is_for_releases != (self.scope == Scope::Release) {
+            return Ok(Decision::Omit);
         }
-        let lacking = match reason.strip_prefix("needs ") {
+        let first_clause = reason.split_once(';').map_or(reason, |(first, _)| first);
+        let lacking = match first_clause.strip_prefix("needs ") {
             Some(TESTDATA) if env::var_os(TESTDATA).is_some() => None,
             Some(TESTDATA) => Some(format!(
                 "set {TESTDATA}; see docs/internals/raft-conformance.md"
             )),
             Some(tool) if TOOLS.iter().any(|known| known.name == tool) => self.missing.reason(tool),
-            None if reason.contains("`cargo xtask test`") => None,
+            None if is_for_releases || reason.contains("`cargo xtask test`") => None,
             None if reason.contains("`cargo xtask ") || reason.starts_with("by hand") => {
                 return Ok(Decision::Omit);
             }
@@ -263,6 +263,11 @@ fn the_reason_of_an_ignored_test_decides_whether_it_runs() {
     let release = "`cargo xtask test --all` runs it";
     assert_eq!(decide(Scope::Whole, release), Some(Decision::Omit));
     assert_eq!(decide(Scope::Release, release), Some(Decision::Run));
+    let both = "needs curl; `cargo xtask test --all` runs it";
+    assert_eq!(decide(Scope::Whole, both), Some(Decision::Omit));
+    assert_eq!(decide(Scope::Release, both), Some(Decision::Run));
+    let unknown = "needs luck; `cargo xtask test --all` runs it";
+    assert_eq!(decide(Scope::Release, unknown), None);
     let nightly = "`cargo xtask nightly`";
     assert_eq!(decide(Scope::Whole, nightly), Some(Decision::Omit));
     assert_eq!(decide(Scope::Whole, "needs curl"), Some(Decision::Run));

@@ -78,7 +78,7 @@ fn without_disk_size(mut scrape: Scrape) -> Scrape {
 }
 
 #[test]
-#[ignore = "takes minutes; `cargo xtask test --all` runs it"]
+#[ignore = "needs promtool; `cargo xtask test --all` runs it"]
 fn no_routine_operation_fires_an_alert() {
     let (running, nodes) = (BTreeMap::new(), Nodes::init(3));
     let mut operator = Operator { running, nodes };
