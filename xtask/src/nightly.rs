@@ -345,7 +345,7 @@ fn ended_anywhere(shell: &Shell) -> Result<()> {
 
 fn killed_browsers(shell: &Shell) -> Result<()> {
     let _kills = shell.push_env("NORIKV_KILLS", "100");
-    Ok(cmd!(shell, "cargo xtask test --only npm --deny-skips").run()?)
+    Ok(cmd!(shell, "cargo xtask test --all --only npm --deny-skips").run()?)
 }
 
 fn ensure_miri(shell: &Shell) -> Result<()> {

@@ -161,13 +161,14 @@ impl Run<'_> {
             .add("released", || released(shell))
             .needs(&[PYTHON])
             .for_releases();
+        let script = if self.options.all {
+            "test"
+        } else {
+            "test:sample"
+        };
         steps
-            .add("npm: sample", || self.npm_package("test:sample"))
+            .add(NPM_TESTS, move || self.npm_package(script))
             .needs(&NPM_TOOLS);
-        steps
-            .add(NPM_TESTS, || self.npm_package("test"))
-            .needs(&NPM_TOOLS)
-            .for_releases();
         let commands = || {
             Part::Core.build_programs(shell)?;
             manual::run(shell, Part::Core)
@@ -359,7 +360,7 @@ impl Run<'_> {
             .add("long tests of the simulator and the server", || {
                 self.release_tests(Part::Core)
             })
-            .needs(&[setup::PROMTOOL])
+            .uses(&[setup::PROMTOOL])
             .for_releases();
     }
 
