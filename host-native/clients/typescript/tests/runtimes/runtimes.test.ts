@@ -107,7 +107,7 @@ for (const [name, [program = "", ...flags]] of Object.entries(RUNTIMES)) {
     const put = `new pkg.Client(undefined, { timeoutMs: 2000 }).put("k", "v").catch(String)`;
     assert.match(
       await run(put, variables),
-      /unreachable: https:.*(certificate|issuer|signature)[^;]*\(applied/i,
+      /unreachable: https:.*(certificate|issuer|signature).*\(applied: no\)/i,
     );
   });
 }
