@@ -74,7 +74,7 @@ const GRPC: Page = Page {
             ],
         ),
         (
-            "ssl_target_name_override",
+            "cluster.Increment",
             &[
                 Saved("client.ts"),
                 Then("npx tsx client.ts && holds visits 2"),
