@@ -110,8 +110,20 @@ impl Raft {
         let granted = campaign > self.term && is_up_to_date(last, &self.log);
         if granted {
             self.timer.postpone(&self.config, self.now);
+            self.yield_to_rival(from);
         }
         self.send(from, Body::PreVoteReply { campaign, granted });
+    }
+
+    /// Two pre-candidates that count each other's pre-vote both campaign, and split the vote. So
+    /// the one with the lower id does not count its rival's. That lasts only until its next
+    /// pre-vote, because the rival may be unable to win.
+    fn yield_to_rival(&mut self, rival: NodeId) {
+        if rival > self.config.id
+            && let RoleState::PreCandidate(tally) = &mut self.role
+        {
+            tally.count(rival, false);
+        }
     }
 
     pub(super) fn receive_pre_vote_reply(&mut self, from: NodeId, campaign: Term, granted: bool) {

@@ -61,6 +61,40 @@ fn a_majority_of_pre_votes_starts_a_campaign_in_the_next_term() {
     assert_eq!(bench.raft.status().voted_for, Some(NodeId(1)));
 }
 
+const PRE_VOTE_GRANTED: Body = Body::PreVoteReply {
+    campaign: Term(1),
+    granted: true,
+};
+
+/// Node `id` of three, after its pre-vote has crossed that of `rival` and both were granted.
+fn after_crossed_pre_votes(id: u64, rival: u64) -> Bench {
+    let mut bench = Bench::build(3, Restored::fresh(), |config| config.id = NodeId(id));
+    bench.time_out();
+    let request = Body::PreVote {
+        campaign: Term(1),
+        last: at(0, 0),
+    };
+    let outputs = bench.receive(rival, 0, request);
+    assert_eq!(sent(&outputs)[0].1.body, PRE_VOTE_GRANTED);
+    bench.receive(rival, 0, PRE_VOTE_GRANTED);
+    bench
+}
+
+/// With the third node down, two candidates would split the vote.
+#[test]
+fn only_one_of_two_rival_pre_candidates_campaigns() {
+    assert_eq!(after_crossed_pre_votes(1, 2).raft.term(), Term(0));
+    assert_eq!(after_crossed_pre_votes(2, 1).raft.role(), Role::Candidate);
+}
+
+#[test]
+fn a_pre_candidate_that_yielded_campaigns_if_its_rival_does_not() {
+    let mut bench = after_crossed_pre_votes(1, 2);
+    bench.time_out();
+    bench.receive(2, 0, PRE_VOTE_GRANTED);
+    assert_eq!(bench.raft.role(), Role::Candidate);
+}
+
 /// §9.6: a candidate that could not win disturbs nobody.
 #[test]
 fn rejected_pre_vote_does_not_advance_the_term() {
