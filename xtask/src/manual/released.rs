@@ -42,6 +42,11 @@ struct Break {
 /// Empty this list at each release.
 const BREAKS: &[Break] = &[
     Break {
+        page: "docs/develop/grpc.md",
+        code: "loadSync",
+        changelog: "grpc-js cannot use TLS with an IP address",
+    },
+    Break {
         page: "docs/develop/redis.md",
         code: "redis = \"10.0.0.1:6379\"",
         changelog: "A Redis port requires `redis_scripts`",
