@@ -6,6 +6,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use norikv_node::RequestId;
 use norikv_node::config::CLUSTER_VERSION_MAX;
+use norikv_node::io::Input;
 use norikv_protocol::cluster_version::MIN;
 use norikv_protocol::{Call, Consistency, Get, Response};
 use norikv_types::{GroupId, Mono, NodeId};
@@ -130,6 +131,26 @@ fn get_at_a_follower_takes_one_frame_to_the_leader_and_one_back() {
     let mut expected = [((at, leader), 1), ((leader, at), 1)];
     expected.sort_unstable();
     assert!(frames.filter(|frames| *frames == expected).count() >= 8);
+}
+
+/// Without writes the replica does not lag, so only the stall shows that it cannot serve.
+#[test]
+fn get_goes_to_the_leader_if_the_local_disk_is_stalled() {
+    let mut cluster = Cluster::new(3, 4);
+    cluster.until_ready();
+    let leader = cluster.leader(HELLO).unwrap();
+    let at = NodeId(leader.0 % 3 + 1);
+    cluster.put(leader, "hello", "v");
+    cluster.run_for(Duration::from_secs(1));
+    let local_lookups_of_a_get = |cluster: &mut Cluster| {
+        let before = cluster.servers[&at].lookups;
+        let read = cluster.get(at, "hello", Consistency::Linearizable);
+        assert_eq!(read, Some("v".into()));
+        cluster.servers[&at].lookups - before
+    };
+    assert_eq!(local_lookups_of_a_get(&mut cluster), 1);
+    cluster.input(at, Input::DiskWait(Duration::from_secs(5)));
+    assert_eq!(local_lookups_of_a_get(&mut cluster), 0);
 }
 
 #[test]

@@ -6,7 +6,7 @@
 //! | knows the leader | is looked up | joins a term round | joins a term round | is forwarded |
 //! | is corrupt or divergent, is no voter, or has failed a round | is looked up | gets a read index | is forwarded | is forwarded |
 //! | knows no leader | is looked up | is parked | is parked | is parked |
-//! | lags | is looked up; a feed's poll is forwarded | is forwarded | is forwarded | is forwarded |
+//! | lags, or its disk is stalled | is looked up; a feed's poll is forwarded | is forwarded | is forwarded | is forwarded |
 //! | is catching up | finds a replica | as above | as above | as above |
 //! | does not exist | finds a replica | finds a replica | finds a replica | finds a replica |
 //!
@@ -125,8 +125,13 @@ impl Requests {
         {
             read.distrust_restarted_replica();
         }
-        // A read goes to the leader too if it would wait for a replica that is behind, or has stopped applying.
-        let lags = || self.admission.storage.delays_reads(cx.now, replica);
+        // A read goes to the leader too if it would wait for a replica that is behind, or for a stalled
+        // disk. A peer that takes this node for the leader is corrected only by a reply that is in time.
+        let lags = || {
+            let follows = !leads && replica.leader().is_some();
+            (follows && liveness.stalled_since().is_some())
+                || self.admission.storage.delays_reads(cx.now, replica)
+        };
         let local_consistency =
             pending
                 .work
