@@ -139,6 +139,11 @@ impl LocalReplica {
         self.role == Role::Leader
     }
 
+    /// Whether it knows that another replica leads.
+    pub(crate) fn follows(&self) -> bool {
+        !self.leads() && self.leader().is_some()
+    }
+
     /// Whether damage in the log may have destroyed its latest vote. The replica then counts as
     /// lost until an empty one replaces it.
     pub(crate) fn is_in_doubt(&self) -> bool {

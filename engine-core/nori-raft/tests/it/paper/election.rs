@@ -44,18 +44,14 @@ fn election_timeouts_are_random_within_their_bounds() {
 fn a_majority_of_pre_votes_starts_a_campaign_in_the_next_term() {
     let mut bench = Bench::fresh(5);
     bench.time_out();
-    let yes = Body::PreVoteReply {
-        campaign: Term(1),
-        granted: true,
-    };
-    bench.receive(2, 0, yes.clone());
-    bench.receive(2, 0, yes.clone());
+    bench.receive(2, 0, PRE_VOTE_GRANTED);
+    bench.receive(2, 0, PRE_VOTE_GRANTED);
     assert_eq!(
         bench.raft.role(),
         Role::PreCandidate,
         "one voter counts once"
     );
-    bench.receive(3, 0, yes);
+    bench.receive(3, 0, PRE_VOTE_GRANTED);
     assert_eq!(bench.raft.role(), Role::Candidate);
     assert_eq!(bench.raft.term(), Term(1));
     assert_eq!(bench.raft.status().voted_for, Some(NodeId(1)));

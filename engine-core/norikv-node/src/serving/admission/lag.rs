@@ -65,7 +65,7 @@ impl Lags {
     pub(super) fn delays_reads(&self, now: Mono, replica: &LocalReplica) -> bool {
         let lags = (replica.lagging_since()).is_some_and(|since| now.since(since) >= LAG_MAX)
             || (self.0.get(&replica.id)).is_some_and(|backlog| backlog.is_lagging);
-        lags && !replica.leads() && replica.leader().is_some()
+        lags && replica.follows()
     }
 }
 

@@ -128,8 +128,7 @@ impl Requests {
         // A read goes to the leader too if it would wait for a replica that is behind, or for a stalled
         // disk. A peer that takes this node for the leader is corrected only by a reply that is in time.
         let lags = || {
-            let follows = !leads && replica.leader().is_some();
-            (follows && liveness.stalled_since().is_some())
+            (replica.follows() && liveness.stalled_since().is_some())
                 || self.admission.storage.delays_reads(cx.now, replica)
         };
         let local_consistency =
