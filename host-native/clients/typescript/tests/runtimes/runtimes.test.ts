@@ -105,9 +105,10 @@ for (const [name, [program = "", ...flags]] of Object.entries(RUNTIMES)) {
     await promisify(execFile)(NORIKV_BIN, ["init", "--nodes", "127.0.0.1:1", "--out", other]);
     const variables = { NORIKV_DATA_DIR: data, NORIKV_CA: join(other, "authority/ca.crt") };
     const put = `new pkg.Client(undefined, { timeoutMs: 2000 }).put("k", "v").catch(String)`;
+    // Node adds advice of its own to the cause.
     assert.match(
-      await run(put, variables),
-      /unreachable: https:.*(certificate|issuer|signature).*\(applied: no\)/i,
+      (await run(put, variables)).replace(/; if the root CA .* --use-system-ca/, ""),
+      /unreachable: https:.*(certificate|issuer|signature)[^;]*\(applied: no\)/i,
     );
   });
 }
