@@ -243,8 +243,8 @@ fn table(hunts: &[Hunt]) -> String {
         .iter()
         .filter(|mutant| mutant.world() == World::Unit)
     {
-        let (name, what, coordinator_group) = (mutant.name(), mutant.what(), mutant.home());
-        text += &format!("| {name} | {what} | {coordinator_group} |\n");
+        let (name, what, home) = (mutant.name(), mutant.what(), mutant.home());
+        text += &format!("| {name} | {what} | {home} |\n");
     }
     text
 }
